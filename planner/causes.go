@@ -18,11 +18,12 @@ import (
 // describes.
 func causesOf(c *clusterModel, t *topicModel, a *plans.Assignment) []plans.Address {
 	var causes []plans.Address
-	if p := &t.live.Partitions[a.Partition]; a.OnlyCancels() && revertsDrain(c, t, p) {
+	p := &t.live.Partitions[a.Partition]
+	if a.OnlyCancels() && revertsDrain(c, t, p) {
 		return lists.Map(p.Removing, plans.BrokerAddress)
 	}
 	for _, id := range state.Without(a.Before, a.After) {
-		if c.broker(id).drains || c.broker(id).evicts(&t.live.Partitions[a.Partition]) {
+		if c.broker(id).drains || c.broker(id).evicts(p) {
 			causes = append(causes, plans.BrokerAddress(id))
 		}
 	}
@@ -30,7 +31,7 @@ func causesOf(c *clusterModel, t *topicModel, a *plans.Assignment) []plans.Addre
 		causes = append(causes, lists.Map(demotedBy(c.topology, t, a), plans.BrokerAddress)...)
 	}
 	if a.EndsDemotion() {
-		causes = append(causes, plans.BrokerAddress(promotedBy(c.topology, t, &t.live.Partitions[a.Partition], a.After).ID))
+		causes = append(causes, plans.BrokerAddress(promotedBy(c.topology, t, p, a.After).ID))
 	}
 	charges := max(1, a.Copies())
 	if balanced, ok := t.balanced[a.Partition]; ok {
@@ -62,7 +63,11 @@ func promotedBy(topo *topology, t *topicModel, p *state.Partition, after []state
 	before := p.Target()
 	_, byPlacement := slices.BinarySearch(t.promoted, p.ID)
 	byPin := t.want != nil && slices.Equal(t.want.Replicas.Pin[p.ID], after) && !t.choosesBrokers(p.ID)
-	if (!byPlacement && !byPin) || !state.SameSet(before, after) || !slices.Equal(before, unmovedList(topo, t, p)) {
+	if !byPlacement && !byPin {
+		return nil
+	}
+	hasOtherReason := !state.SameSet(before, after) || !slices.Equal(before, unmovedList(topo, t, p))
+	if hasOtherReason {
 		return nil
 	}
 	for i, id := range after {
@@ -102,7 +107,8 @@ func causeInFlight(c *clusterModel, t *topicModel, p *state.Partition, ours bool
 			return plans.BrokerAddress(id)
 		}
 	}
-	servesOtherDrain := slices.ContainsFunc(p.Removing, func(id state.BrokerID) bool { return c.broker(id).noNewReplicas })
+	isClosed := func(id state.BrokerID) bool { return c.broker(id).noNewReplicas }
+	servesOtherDrain := slices.ContainsFunc(p.Removing, isClosed)
 	switch {
 	case servesOtherDrain && onlyReplaces:
 		return ""

@@ -138,7 +138,8 @@ func undeclaredMove(c *clusterModel, t *topicModel, action plans.Action, a *plan
 	switch {
 	case t.want == nil: // Without rules, replicas can only leave brokers that are being emptied.
 		canMove := slices.Contains([]topicRole{roleLeavesDraining, roleLeavesDead, roleAbsent, roleBroken}, t.role)
-		if !canMove || len(added) != len(removed) || (!slices.ContainsFunc(removed, isBeingEmptied) && !endsDrain) {
+		hasCause := slices.ContainsFunc(removed, isBeingEmptied) || endsDrain
+		if !canMove || len(added) != len(removed) || !hasCause {
 			return "moves replicas of"
 		}
 	case t.want.Replicas.Pin[a.Partition] != nil: // A pin replaces all other rules.

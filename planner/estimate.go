@@ -282,7 +282,8 @@ func (sim *simulation) mayNeverCatchUp(m *move, throttle int64) bool {
 	if throttle > 0 {
 		return throttle < schedule.NeededThrottle(m.WriteRate)
 	}
-	return slices.ContainsFunc(m.To, func(b int32) bool { return isTooLow(cmp.Or(sim.brokers[b].In, schedule.Unthrottled)) })
+	receivesTooSlowly := func(b int32) bool { return isTooLow(cmp.Or(sim.brokers[b].In, schedule.Unthrottled)) }
+	return slices.ContainsFunc(m.To, receivesTooSlowly)
 }
 
 // electionSeconds returns the sum of the pauses between the plan's batches of elections.

@@ -72,7 +72,8 @@ func ParsePartition(arg string) (topic string, partition int32, err error) {
 // would have cost. It returns an error if the plan does not place the partition.
 func Explain(d *config.Desired, s *state.Snapshot, o Options, name string, partition int32) (*Explanation, error) {
 	if d.Cluster.Hosted {
-		return nil, fmt.Errorf("with %s, the cluster chooses the brokers, so there is nothing to explain", d.Cluster.HostedLine())
+		const format = "with %s, the cluster chooses the brokers, so there is nothing to explain"
+		return nil, fmt.Errorf(format, d.Cluster.HostedLine())
 	}
 	r := &diagnostics{}
 	if o.WhatIf {
@@ -99,7 +100,8 @@ func Explain(d *config.Desired, s *state.Snapshot, o Options, name string, parti
 	case t.isDeleted() && t.live != nil:
 		return nil, fmt.Errorf("the plan deletes topic %q, so it has no placement", name)
 	case t.isJournal && !t.outOfScope:
-		return nil, fmt.Errorf("topic %q is ballast's journal, which moves only for a drain, or by rules for undeclared topics", name)
+		const format = "topic %q is ballast's journal, which moves only for a drain, or by rules for undeclared topics"
+		return nil, fmt.Errorf(format, name)
 	case t.role == roleBroken:
 		return nil, fmt.Errorf("topic %q has errors: run ballast plan to see them", name)
 	case t.outOfScope:
@@ -136,7 +138,8 @@ func explainPartition(c *clusterModel, topics []*topicModel, t *topicModel, part
 		loadIfMoved = measureIfMoved(c, topics, t, partition)
 	}
 	for _, id := range e.After {
-		replica := ExplainedReplica{Broker: id, Rack: c.broker(id).Rack, Kept: slices.Contains(e.Before, id), Others: []Alternative{}}
+		replica := ExplainedReplica{Broker: id, Rack: c.broker(id).Rack, Others: []Alternative{}}
+		replica.Kept = slices.Contains(e.Before, id)
 		for i := range c.brokers {
 			other := &c.brokers[i]
 			if other.Unregistered || slices.Contains(e.After, other.ID) {
@@ -187,7 +190,9 @@ func rulesOf(c *clusterModel, t *topicModel, partition int32) []string {
 	case p.Pin != nil:
 		return []string{"pinned to this list"}
 	case p.Frozen && !p.Movable:
-		return []string{"it does not move: no drain needs that, or one of its brokers is down, is cordoned or has a failed disk"}
+		return []string{
+			"it does not move: no drain needs that, or one of its brokers is down, is cordoned or has a failed disk",
+		}
 	}
 	eligible := phrase.List("%d", c.alive(c.ids(t.rules.Eligible)))
 	rules := []string{phrase.Count(int(p.RF), "replica") + " on eligible brokers " + eligible}

@@ -122,7 +122,8 @@ func withAllowedLeader(topo *topology, p *state.Partition, list []state.BrokerID
 	mustHandOver := topo.broker(p.Leader).noLeaders || topo.broker(leaderAfterMove(topo, p)).noLeaders
 	// A pin must not give leaders back to a demoted broker whose block is outside of the scope.
 	mustNotLead := prefersDemoted(topo, list) || (first.noNewLeaders && first.ID != topo.firstAlive(p.Target()))
-	if (!mustHandOver && !mustNotLead && !cannotBeElected) || topo.namesUnregistered(list) {
+	needsOtherLeader := mustHandOver || mustNotLead || cannotBeElected
+	if !needsOtherLeader || topo.namesUnregistered(list) {
 		return list
 	}
 	firstThat := func(holds func(*brokerModel) bool) int {

@@ -163,7 +163,8 @@ func addReplica(c *clusterModel, l *layout, t *topicModel, p *state.Partition) {
 		l.stays = append(l.stays, tp)
 	default:
 		movable := p.Size.Known && balanceCanMove(c.config, t)
-		l.Replicas = append(l.Replicas, &logdirs.Replica{TopicPartition: tp, Size: size, From: dir, To: dir, Movable: movable})
+		replica := &logdirs.Replica{TopicPartition: tp, Size: size, From: dir, To: dir, Movable: movable}
+		l.Replicas = append(l.Replicas, replica)
 	}
 }
 
@@ -215,7 +216,8 @@ func (l *layout) hasOpenDir() bool {
 func mustBeAvoided(d state.LogDir) bool { return d.Cordoned || d.NearlyFull() }
 
 func (l *layout) move(tp state.TopicPartition, from, to *logdirs.Dir, size state.Size) plans.LogDirMove {
-	move := plans.LogDirMove{TopicPartition: tp, Broker: l.owner.ID, From: from.Path, To: to.Path, Cause: plans.BalanceAddress}
+	move := plans.LogDirMove{TopicPartition: tp, Broker: l.owner.ID, From: from.Path, To: to.Path}
+	move.Cause = plans.BalanceAddress
 	if from.Drains {
 		move.Cause = plans.BrokerAddress(l.owner.ID)
 	}
@@ -280,7 +282,8 @@ func recordLayout(c *clusterModel, l *layout, topics []*topicModel, p *plans.Pla
 	for _, r := range l.Replicas {
 		switch {
 		case r.Moves():
-			p.LogDirMoves = append(p.LogDirMoves, l.move(r.TopicPartition, r.From, r.To, c.snapshot.Partition(r.TopicPartition).Size))
+			size := c.snapshot.Partition(r.TopicPartition).Size
+			p.LogDirMoves = append(p.LogDirMoves, l.move(r.TopicPartition, r.From, r.To, size))
 		case r.From != nil && r.From.Drains:
 			l.stays = append(l.stays, r.TopicPartition)
 		case r.From == nil && r.To != nil && !l.Fixed:

@@ -40,7 +40,9 @@ func place(c *clusterModel, topics []*topicModel) (*placement.Solution, *plans.B
 }
 
 // solve adds the chosen topics to the problem and places them. It returns them in the order of the solution.
-func solve(c *clusterModel, problem *placement.Problem, topics []*topicModel, isChosen func(*topicModel) bool) (*placement.Solution, []*topicModel) {
+func solve(
+	c *clusterModel, problem *placement.Problem, topics []*topicModel, isChosen func(*topicModel) bool,
+) (*placement.Solution, []*topicModel) {
 	// If the placement of one topic is discarded, the load that the other topics counted on changes. So all topics
 	// are placed again. The loop ends, because each repeat rejects a topic, or adds a partition to a
 	// topic's field urgent, leavesCordons, awaitsSpace or awaitsSync.
@@ -50,7 +52,9 @@ func solve(c *clusterModel, problem *placement.Problem, topics []*topicModel, is
 			t.awaitsRestart = nil // Place waiting partitions too, so that other partitions leave room for them.
 		}
 		problem.Topics = make([]placement.Topic, len(placing))
-		lists.InParallel(len(placing), func(i int) { problem.Topics[i] = placementTopic(c, placing[i], problem.Balance) })
+		lists.InParallel(len(placing), func(i int) {
+			problem.Topics[i] = placementTopic(c, placing[i], problem.Balance)
+		})
 		for i, t := range placing {
 			t.rules = &problem.Topics[i]
 			t.eligibleIn = c.countByDomain(t.rules.Eligible)
@@ -144,7 +148,8 @@ func leaveCordons(c *clusterModel, t *topicModel) (again bool) {
 	}
 	for i := range t.livePartitions() {
 		p := &t.live.Partitions[i]
-		if t.leavesCordons[p.ID] || state.SameSet(p.Target(), t.after[i]) || !slices.ContainsFunc(t.after[i], isCordoned) {
+		changesBrokers := !state.SameSet(p.Target(), t.after[i])
+		if t.leavesCordons[p.ID] || !changesBrokers || !slices.ContainsFunc(t.after[i], isCordoned) {
 			continue
 		}
 		if t.leavesCordons == nil {

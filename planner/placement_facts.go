@@ -14,7 +14,9 @@ import (
 // This file collects what placement could not achieve. Package findings decides what to say about it.
 
 // placementFacts returns what package findings needs to know beyond the plan document.
-func placementFacts(c *clusterModel, topics []*topicModel, layouts []*layout, sim *simulation, disks *state.DiskForecast, p *plans.Plan) findings.Placement {
+func placementFacts(
+	c *clusterModel, topics []*topicModel, layouts []*layout, sim *simulation, disks *state.DiskForecast, p *plans.Plan,
+) findings.Placement {
 	eligible := c.eligible(nil)
 	facts := findings.Placement{
 		Brokers:       make([]findings.PlacedBroker, len(c.brokers)),
@@ -54,7 +56,8 @@ func placementFacts(c *clusterModel, topics []*topicModel, layouts []*layout, si
 	required := requiredByDomain(c.topology, topics)
 	for d := range c.namedDomains {
 		members := c.ids(c.brokersWhere(func(b *brokerModel) bool { return c.isIn(b, d) }))
-		facts.Domains = append(facts.Domains, findings.Domain{Kind: d.kind, Name: d.name, Brokers: members, RequiredReplicas: required[d.index]})
+		domain := findings.Domain{Kind: d.kind, Name: d.name, Brokers: members, RequiredReplicas: required[d.index]}
+		facts.Domains = append(facts.Domains, domain)
 	}
 	return facts
 }
@@ -89,12 +92,15 @@ func remainingTopics(c *clusterModel, topics []*topicModel, b *brokerModel) (rem
 func isHeldByItsBlock(c *clusterModel, t *topicModel, b *brokerModel) bool {
 	return slices.ContainsFunc(t.livePartitions(), func(p state.Partition) bool {
 		why := whyUnchanged(c, t, &p)
-		return slices.Contains(t.after[p.ID], b.ID) && (why == heldByPin || why == heldByRules || why == brokerDown(plans.Waiting, b.ID))
+		isOwnReason := why == heldByPin || why == heldByRules || why == brokerDown(plans.Waiting, b.ID)
+		return isOwnReason && slices.Contains(t.after[p.ID], b.ID)
 	})
 }
 
 // stuckPartitions returns, by reason, the partitions that the plan cannot change because of a broker.
-func stuckPartitions(c *clusterModel, topics []*topicModel, b *brokerModel) map[findings.StuckReason][]state.TopicPartition {
+func stuckPartitions(
+	c *clusterModel, topics []*topicModel, b *brokerModel,
+) map[findings.StuckReason][]state.TopicPartition {
 	stuck := map[findings.StuckReason][]state.TopicPartition{}
 	collect := func(reason findings.StuckReason, holds func(t *topicModel, partition int) bool) {
 		for _, t := range topics {
@@ -109,7 +115,9 @@ func stuckPartitions(c *clusterModel, topics []*topicModel, b *brokerModel) map[
 		return t.planned() && slices.Contains(t.awaitsRestart[int32(i)], b.ID)
 	}
 	if b.isRestarting() {
-		collect(findings.Restarting, func(t *topicModel, i int) bool { return awaits(t, i) && !needsRackOf(c.topology, t, b) })
+		collect(findings.Restarting, func(t *topicModel, i int) bool {
+			return awaits(t, i) && !needsRackOf(c.topology, t, b)
+		})
 	}
 	if b.hasUnknownRack() && !b.drains && !b.Unregistered {
 		collect(findings.UnknownRack, func(t *topicModel, i int) bool {
@@ -141,9 +149,11 @@ func logDirFacts(c *clusterModel, l *layout, p *plans.Plan) (facts findings.Plac
 		facts.PeakGrowth = append(facts.PeakGrowth, d.Peak()-l.present[i].used)
 	}
 	if l.owner.drainsLogDir() {
-		hasReplicas := slices.ContainsFunc(c.snapshot.Topics, func(t state.Topic) bool { return t.HasReplicasOn(l.owner.ID) })
+		isOnBroker := func(t state.Topic) bool { return t.HasReplicasOn(l.owner.ID) }
+		hasReplicas := slices.ContainsFunc(c.snapshot.Topics, isOnBroker)
 		knowsContent := slices.ContainsFunc(l.present, func(d dirContent) bool { return d.replicas > 0 })
-		facts.Remaining, facts.DrainsUnknownReplicas = l.stays, hasReplicas && !knowsContent
+		facts.Remaining = l.stays
+		facts.DrainsUnknownReplicas = hasReplicas && !knowsContent
 	}
 	facts.Uneven = balancesLogDirs(c, l, p) && !l.IsEven(c.config.Balance.Tolerance)
 	return facts
@@ -154,14 +164,16 @@ func topicFacts(c *clusterModel, t *topicModel) findings.PlacedTopic {
 	topo := c.topology
 	facts := findings.PlacedTopic{Name: t.name, Rules: t.want, LaggingLeaders: laggingLeaders(topo, t)}
 	for _, id := range slices.Sorted(maps.Keys(t.awaitsSync)) {
-		facts.AwaitingSync.Partitions = append(facts.AwaitingSync.Partitions, state.TopicPartition{Topic: t.name, Partition: id})
+		tp := state.TopicPartition{Topic: t.name, Partition: id}
+		facts.AwaitingSync.Partitions = append(facts.AwaitingSync.Partitions, tp)
 		facts.AwaitingSync.Brokers = state.Union(facts.AwaitingSync.Brokers, t.awaitsSync[id]...)
 	}
 	if t.rules.LeaderRank == nil {
 		return facts
 	}
 	if !t.outOfScope {
-		facts.WithoutLeaderPlace = t.partitionsWhere(func(i int) bool { return !hasPreferredPlace(topo, t.rules, t.after[i]) })
+		lacksPlace := func(i int) bool { return !hasPreferredPlace(topo, t.rules, t.after[i]) }
+		facts.WithoutLeaderPlace = t.partitionsWhere(lacksPlace)
 		facts.LeaderPlaceIsClosed = !slices.ContainsFunc(topo.brokers, func(b brokerModel) bool {
 			return hasPreferredPlace(topo, t.rules, []state.BrokerID{b.ID}) && !b.drains && c.allows(t.want, &b)
 		})
@@ -170,7 +182,8 @@ func topicFacts(c *clusterModel, t *topicModel) findings.PlacedTopic {
 	if t.role == rolePassive && t.want.Leaders.Required {
 		for _, a := range t.assignments() {
 			if hasPreferredPlace(topo, t.rules, a.Before) && !hasPreferredPlace(topo, t.rules, a.After) {
-				facts.LosingLeaderPlace = append(facts.LosingLeaderPlace, state.TopicPartition{Topic: t.name, Partition: a.Partition})
+				tp := state.TopicPartition{Topic: t.name, Partition: a.Partition}
+				facts.LosingLeaderPlace = append(facts.LosingLeaderPlace, tp)
 			}
 		}
 	}

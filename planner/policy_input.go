@@ -20,8 +20,10 @@ import (
 // allow_data_loss that nothing needs.
 func addPolicyFailures(c *clusterModel, topics []*topicModel, p *plans.Plan, after *state.Snapshot, r *diagnostics) {
 	topics = slices.DeleteFunc(slices.Clone(topics), func(t *topicModel) bool {
-		changes := t.change != nil && (t.role == roleAbsent || c.config.Topic(t.name) != nil)
-		changes = changes || (p.InheritedChange(t.name) != nil && t.live != nil && c.config.Topic(t.name) != nil)
+		isDeclared := c.config.Topic(t.name) != nil
+		inheritsChange := isDeclared && t.live != nil && p.InheritedChange(t.name) != nil
+		hasOwnChange := t.change != nil && (isDeclared || t.role == roleAbsent)
+		changes := hasOwnChange || inheritsChange
 		return len(t.errors) > 0 || (t.role != roleDeclared && !changes)
 	})
 	warnUnusedPolicies(c.config, r)

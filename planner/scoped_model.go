@@ -18,7 +18,8 @@ func newScopedModel(d *config.Desired, s *state.Snapshot, scope plans.Scope) (*c
 	c.declared = d
 	for _, block := range d.Brokers {
 		b, within := c.broker(block.ID), c.config.DeclaredBroker(block.ID)
-		b.noNewReplicas = b.noNewReplicas || ((block.Drain || block.Dead) && !within.Drain && !within.Dead)
+		emptiesOutsideScope := (block.Drain || block.Dead) && !within.Drain && !within.Dead
+		b.noNewReplicas = b.noNewReplicas || emptiesOutsideScope
 		b.noNewLeaders = block.NoLeaders && !within.NoLeaders
 		isInScope := func(dir config.LogDir) bool { return slices.Contains(within.LogDirs, dir) }
 		b.closeLogDirs(slices.DeleteFunc(slices.Clone(block.LogDirs), isInScope))

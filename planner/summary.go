@@ -38,7 +38,9 @@ func drainedWithoutBlock(c *clusterModel, p *plans.Plan) (names []string) {
 }
 
 // optimality returns how many copies and leader moves a plan has, and the proven minimum of each.
-func optimality(c *clusterModel, changes []plans.Change, s *plans.Summary, solution *placement.Solution) plans.Optimality {
+func optimality(
+	c *clusterModel, changes []plans.Change, s *plans.Summary, solution *placement.Solution,
+) plans.Optimality {
 	leaders := solution.LeaderMovesBound
 	for i := range changes {
 		for _, a := range changes[i].Assignments {

@@ -25,7 +25,8 @@ func demotionOf(c *clusterModel, t *topicModel, p *state.Partition, after []stat
 	if !c.broker(p.Leader).noLeaders && !prefersDemoted(c.topology, p.Target()) {
 		return nil
 	}
-	if t.hasObservers || c.namesUnregistered(p.Target()) || (p.InFlight() && !c.ownsMove(t, p)) {
+	isMovedByOthers := p.InFlight() && !c.ownsMove(t, p)
+	if t.hasObservers || c.namesUnregistered(p.Target()) || isMovedByOthers {
 		return nil
 	}
 	return interimOrder(c.topology, p, after)
@@ -50,12 +51,15 @@ func interimOrder(topo *topology, p *state.Partition, after []state.BrokerID) []
 // keepInterimLeaders makes the interim leader of a moving partition final, if the plan only needs its demotion. The run
 // then ends after the demotion, instead of waiting for the copy and electing again.
 func keepInterimLeaders(c *clusterModel, t *topicModel) {
-	if !t.changeable() || t.startsMoves() || c.config.Balance != nil || (t.want != nil && t.want.Leaders.Required) {
+	requiresLeaders := t.want != nil && t.want.Leaders.Required
+	needsOnlyDemotion := !t.startsMoves() && c.config.Balance == nil && !requiresLeaders
+	if !t.changeable() || !needsOnlyDemotion {
 		return
 	}
 	for i := range t.livePartitions() {
 		p := &t.live.Partitions[i]
-		if !p.InFlight() || !state.SameSet(p.Target(), t.after[i]) || (t.want != nil && t.want.Replicas.Pin[p.ID] != nil) {
+		isPinned := t.want != nil && t.want.Replicas.Pin[p.ID] != nil
+		if !p.InFlight() || !state.SameSet(p.Target(), t.after[i]) || isPinned {
 			continue
 		}
 		if interim := demotionOf(c, t, p, t.after[i]); interim != nil && causeInFlight(c, t, p, true) == "" {
@@ -91,7 +95,8 @@ func withInheritedCopies(s *state.Snapshot, inherited map[state.TopicPartition][
 	kept := map[state.TopicPartition][]state.BrokerID{}
 	for tp, brokers := range inherited {
 		if p := s.Partition(tp); p != nil && p.InFlight() {
-			kept[tp] = state.Without(brokers, state.Without(brokers, p.Target()))
+			dropped := state.Without(brokers, p.Target())
+			kept[tp] = state.Without(brokers, dropped)
 		}
 	}
 	return plans.WithCopies(s, kept)
@@ -108,7 +113,8 @@ func revertsDrain(c *clusterModel, t *topicModel, p *state.Partition) bool {
 		// drain = false can stay in the files for good. Only a merge or a cordon shows that a drain ends now.
 		endsDrain := c.config.DeclaredBroker(id).Undrain && (c.scope.ByKeys || b.cordons != nil)
 		canStay := b.ReplicaState(p) == state.InSync && !b.Cordoned && !b.drains && !b.noNewReplicas && !b.evicts(p)
-		if !canStay || (slices.Contains(p.Removing, id) && (!endsDrain || !c.allows(t.want, b))) {
+		canReturn := endsDrain && c.allows(t.want, b)
+		if !canStay || (slices.Contains(p.Removing, id) && !canReturn) {
 			return false
 		}
 	}
@@ -139,6 +145,7 @@ func markOwnCordons(c *clusterModel, p *plans.Plan) {
 		row.KeepsCordon = c.declared.DeclaredBroker(b.ID).Drain && (supportsCordon || b.Config == nil)
 		// If a run postpones demotions, it sets the cordon first. The run that resumes the plan must lift it.
 		mayBeCordoned := b.Cordoned || row.Cordons != nil
-		row.LiftsCordon = row.KeepsCordon && mayBeCordoned && slices.ContainsFunc(p.Steps, func(s plans.Step) bool { return s.Reorders(b.ID) })
+		reordersIt := func(s plans.Step) bool { return s.Reorders(b.ID) }
+		row.LiftsCordon = row.KeepsCordon && mayBeCordoned && slices.ContainsFunc(p.Steps, reordersIt)
 	}
 }

@@ -185,7 +185,8 @@ func (t *topicModel) assignRole(d *config.Desired) {
 // onDeadBroker reports whether a topic has a replica on a broker that is declared dead, or on a broker with a log
 // dir that is declared dead.
 func (t *topicModel) onDeadBroker(d *config.Desired) bool {
-	return slices.ContainsFunc(d.Brokers, func(b config.Broker) bool { return b.HasDeadPart() && t.live.HasReplicasOn(b.ID) })
+	holdsLostReplica := func(b config.Broker) bool { return b.HasDeadPart() && t.live.HasReplicasOn(b.ID) }
+	return slices.ContainsFunc(d.Brokers, holdsLostReplica)
 }
 
 // useUndeclaredRules applies the unmanaged block and the rules by pattern to an undeclared topic.

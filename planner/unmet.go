@@ -34,9 +34,12 @@ type hindrance struct {
 	why string
 }
 
+// partitionJudge returns what keeps an existing partition from following one declaration.
+type partitionJudge func(*topicModel, *state.Partition) hindrance
+
 // unmetPartitions returns an entry for each hindrance that the function judge finds among the existing partitions of
 // some topics. The argument problem is a format with one %s, for the names of the partitions.
-func unmetPartitions(key plans.Key, problem string, topics []*topicModel, judge func(*topicModel, *state.Partition) hindrance) []plans.Unmet {
+func unmetPartitions(key plans.Key, problem string, topics []*topicModel, judge partitionJudge) []plans.Unmet {
 	var found []hindrance
 	partitions := map[hindrance][]state.TopicPartition{}
 	for _, t := range topics {
@@ -52,7 +55,8 @@ func unmetPartitions(key plans.Key, problem string, topics []*topicModel, judge 
 		}
 	}
 	return lists.Map(found, func(h hindrance) plans.Unmet {
-		return plans.Unmet{Key: key, State: h.state, Reason: fmt.Sprintf(problem, plans.PartitionWords(partitions[h])) + ", because " + h.why}
+		reason := fmt.Sprintf(problem, plans.PartitionWords(partitions[h])) + ", because " + h.why
+		return plans.Unmet{Key: key, State: h.state, Reason: reason}
 	})
 }
 
@@ -60,7 +64,9 @@ func unmetPartitions(key plans.Key, problem string, topics []*topicModel, judge 
 func whyUnchanged(c *clusterModel, t *topicModel, p *state.Partition) hindrance {
 	after := t.after[p.ID]
 	down := lists.Filter(after, func(id state.BrokerID) bool { return c.broker(id).isDown() })
-	cordoned := lists.Filter(after, func(id state.BrokerID) bool { return c.broker(id).Cordoned && !c.broker(id).drains })
+	cordoned := lists.Filter(after, func(id state.BrokerID) bool {
+		return c.broker(id).Cordoned && !c.broker(id).drains
+	})
 	switch {
 	case t.hasObservers:
 		return hindrance{plans.Blocked, "only Confluent's tools can place a topic with observers"}
@@ -103,9 +109,11 @@ func brokerDown(s plans.UnmetState, id state.BrokerID) hindrance {
 
 // unmetOfTopic judges a topic's replication factor and its rules for replicas and leaders.
 func unmetOfTopic(c *clusterModel, t *topicModel) (unmet []plans.Unmet) {
-	add := func(field plans.Field, problem string, judge func(*clusterModel, *topicModel, *state.Partition) hindrance) {
-		unmet = append(unmet, unmetPartitions(plans.TopicKey(t.name, field, ""), problem, []*topicModel{t},
-			func(t *topicModel, p *state.Partition) hindrance { return judge(c, t, p) })...)
+	type topicJudge func(*clusterModel, *topicModel, *state.Partition) hindrance
+	add := func(field plans.Field, problem string, judge topicJudge) {
+		inCluster := func(t *topicModel, p *state.Partition) hindrance { return judge(c, t, p) }
+		key := plans.TopicKey(t.name, field, "")
+		unmet = append(unmet, unmetPartitions(key, problem, []*topicModel{t}, inCluster)...)
 	}
 	add(plans.FieldReplicationFactor, "the replication factor of %s is not as declared", judgeFactor)
 	if t.keys == nil || t.keys.replicas {
@@ -147,12 +155,14 @@ func isMisplaced(c *clusterModel, t *topicModel, p *state.Partition) bool {
 	anyBroker := func(holds func(*brokerModel) bool) bool {
 		return slices.ContainsFunc(after, func(id state.BrokerID) bool { return holds(c.broker(id)) })
 	}
+	mustBeLeft := func(b *brokerModel) bool { return b.drains || b.evicts(p) }
+	isForbidden := func(b *brokerModel) bool { return !b.hasUnknownRack() && !c.allows(t.want, b) }
 	switch pin := t.want.Replicas.Pin[p.ID]; {
 	case pin != nil:
 		return !state.SameSet(after, pin)
-	case anyBroker(func(b *brokerModel) bool { return b.drains || b.evicts(p) }), judgeFactor(c, t, p).state != "":
+	case anyBroker(mustBeLeft), judgeFactor(c, t, p).state != "":
 		return false // Another entry already names the partition.
-	case t.waits(p.ID), anyBroker(func(b *brokerModel) bool { return !b.hasUnknownRack() && !c.allows(t.want, b) }):
+	case t.waits(p.ID), anyBroker(isForbidden):
 		return true
 	case anyBroker((*brokerModel).hasUnknownRack), t.awaitsRack:
 		return false
@@ -189,11 +199,13 @@ func judgeSuccessors(c *clusterModel, t *topicModel, p *state.Partition) hindran
 }
 
 // unmetOfBroker judges the settings of a broker block.
-func unmetOfBroker(c *clusterModel, topics []*topicModel, plan *plans.Plan, block *config.Broker) (unmet []plans.Unmet) {
+func unmetOfBroker(c *clusterModel, topics []*topicModel, plan *plans.Plan, block *config.Broker) []plans.Unmet {
+	type brokerJudge func(*clusterModel, *brokerModel, *topicModel, *state.Partition) hindrance
+	var unmet []plans.Unmet
 	b := c.broker(block.ID)
-	add := func(field plans.Field, problem string, judge func(*clusterModel, *brokerModel, *topicModel, *state.Partition) hindrance) {
-		unmet = append(unmet, unmetPartitions(plans.BrokerKey(b.ID, field, ""), problem, topics,
-			func(t *topicModel, p *state.Partition) hindrance { return judge(c, b, t, p) })...)
+	add := func(field plans.Field, problem string, judge brokerJudge) {
+		onBroker := func(t *topicModel, p *state.Partition) hindrance { return judge(c, b, t, p) }
+		unmet = append(unmet, unmetPartitions(plans.BrokerKey(b.ID, field, ""), problem, topics, onBroker)...)
 	}
 	if b.dead {
 		add(plans.FieldDead, plans.StillHasReplicas, judgeDrain)
@@ -271,13 +283,16 @@ func judgePromotion(c *clusterModel, b *brokerModel, t *topicModel, p *state.Par
 }
 
 // unmetOfLogDir judges a log_dir block that empties its log dir.
-func unmetOfLogDir(c *clusterModel, topics []*topicModel, plan *plans.Plan, b *brokerModel, dir config.LogDir) []plans.Unmet {
+func unmetOfLogDir(
+	c *clusterModel, topics []*topicModel, plan *plans.Plan, b *brokerModel, dir config.LogDir,
+) []plans.Unmet {
 	key := plans.BrokerKey(b.ID, plans.FieldDrain, dir.Path)
 	if dir.Dead {
 		key.Field = plans.FieldDead
 	}
 	if !b.Alive {
-		return []plans.Unmet{{Key: key, State: plans.Temporary, Reason: "the broker is down, so its log dirs are unknown"}}
+		const reason = "the broker is down, so its log dirs are unknown"
+		return []plans.Unmet{{Key: key, State: plans.Temporary, Reason: reason}}
 	}
 	leaves := map[*state.Partition]bool{}
 	for _, m := range plan.LogDirMoves {
@@ -286,7 +301,8 @@ func unmetOfLogDir(c *clusterModel, topics []*topicModel, plan *plans.Plan, b *b
 		}
 	}
 	hasFailed := b.LogDir(dir.Path) != nil && b.LogDir(dir.Path).Offline
-	return unmetPartitions(key, "a log dir that should be empty still has replicas of %s", topics, func(t *topicModel, p *state.Partition) hindrance {
+	const problem = "a log dir that should be empty still has replicas of %s"
+	return unmetPartitions(key, problem, topics, func(t *topicModel, p *state.Partition) hindrance {
 		isInDir := b.LogDirOf(p) == dir.Path || (hasFailed && b.replacesFailed(p))
 		isListed := t.role != roleDeclared && wildcard.MatchAny(c.config.Unmanaged.Exclude, t.name)
 		switch {
@@ -304,7 +320,8 @@ func unmetOfBalance(b *plans.Balance) []plans.Unmet {
 	switch {
 	case b == nil:
 	case len(b.PausedFor) > 0:
-		return []plans.Unmet{{Key: plans.BalanceKey, State: plans.Temporary, Reason: phrase.Brokers(b.PausedFor) + " must be back first"}}
+		reason := phrase.Brokers(b.PausedFor) + " must be back first"
+		return []plans.Unmet{{Key: plans.BalanceKey, State: plans.Temporary, Reason: reason}}
 	case slices.ContainsFunc(b.Measures, func(m plans.MeasureBalance) bool { return m.Obstacle == "max_copy" }):
 		reason := "max_copy leaves the rest to later runs"
 		if b.Copies == 0 {

@@ -89,7 +89,8 @@ func checkVendorConstraint(topo *topology, t *topicModel) bool {
 		}
 		bounds := constraint.bounds(topo, topo.indexes(before), int16(len(after)))
 		_, breaksBounds := brokenBound(topo, bounds, after, len(after))
-		if fitsNoRack := bounds == nil && len(topo.racks) > 0; (breaksBounds || fitsNoRack) && !state.SameSet(before, after) {
+		fitsNoRack := bounds == nil && len(topo.racks) > 0
+		if (breaksBounds || fitsNoRack) && !state.SameSet(before, after) {
 			t.reject("placement_constraint", t.source(""),
 				fmt.Sprintf("Topic %q would be placed against its %s", t.name, constraintKey),
 				fmt.Sprintf("%s would be on brokers %v. "+

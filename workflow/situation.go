@@ -165,7 +165,9 @@ func isWithdrawn(d *config.Desired, p *plans.Plan) bool {
 		if id, isBroker := address.Broker(); isBroker {
 			b := d.DeclaredBroker(id)
 			asksForOtherWork := b.NoLeaders || b.Leads || b.Undrain || len(b.LogDirs) > 0
-			if !b.Drain && !b.Dead && (!asksForOtherWork || slices.Contains(p.Drains(), address)) {
+			isEmptied := b.Drain || b.Dead
+			needsEmptying := !asksForOtherWork || slices.Contains(p.Drains(), address)
+			if needsEmptying && !isEmptied {
 				return true
 			}
 		}

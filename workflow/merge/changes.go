@@ -164,8 +164,9 @@ func (c *change) continueFrom(earlier journal.OpenChange) {
 
 // withoutPlanState returns a pending change without the fields that refer to the last run's plan.
 func withoutPlanState(k journal.OpenChange) journal.OpenChange {
-	k.Reason, k.Started, k.Partial, k.Awaits, k.Copies = "", false, false, nil, nil
-	k.Refused = false
+	k.Reason = ""
+	k.Started, k.Partial, k.Refused = false, false, false
+	k.Awaits, k.Copies = nil, nil
 	k.Copied = max(0, k.Copied) // A forged negative value must not let balancing copy more than max_copy.
 	return k
 }
