@@ -187,9 +187,11 @@ func declaredRackBounds(c *clusterModel, want *config.Topic) []placement.Bound {
 
 // asksFor reports whether the topic's declaration asks for the config change k.
 func asksFor(t *topicModel, k *plans.ConfigChange) bool {
-	value, isDeclared := t.want.Config[k.Name]
-	if override := k.Step().After; override != nil {
-		return isDeclared && topicconfig.SameValue(k.Name, *override, value)
+	_, planned := k.Step().Own()
+	canReset := t.role == roleDeclared && !topicconfig.IsForeignKey(k.Name, t.ignoredKeys())
+	if planned == plans.Absent && !canReset {
+		return false
 	}
-	return !isDeclared && t.role == roleDeclared && !topicconfig.IsForeignKey(k.Name, t.ignoredKeys())
+	declared := plans.SetOrAbsent(plans.ValueIn(t.want.Config, k.Name))
+	return plans.ConfigKey(t.name, k.Name).Same(planned, declared)
 }
