@@ -21,8 +21,11 @@ type brokerModel struct {
 	drains bool
 	// dead is set if the broker never comes back. Even the replicas of undeclared topics then leave it.
 	dead bool
-	// noLeaders is set if the broker must hand over all its leaders.
-	noLeaders bool
+	// demoted is set if the broker must hand over all its leaders, because of leaders = false.
+	demoted bool
+	// demotedOutsideScope is set if its leaders = false is outside of the scope. The broker then keeps its leaders,
+	// but gets no new ones.
+	demotedOutsideScope bool
 	// promoted is set if the broker gets its share of leaders back, because of leaders = true.
 	promoted bool
 	// cordons is true if apply cordons the broker, false if apply removes its cordon, and nil if the cordon stays
@@ -39,17 +42,16 @@ type brokerModel struct {
 	// no other.
 	overflow map[*state.Partition]bool
 
-	// A drain or leaders = false outside of the scope moves nothing away from the broker. It still keeps new
-	// replicas or leaders off it. A log_dir block can also set noNewReplicas.
+	// noNewReplicas is set if the broker keeps its replicas, but gets no new ones. The cause is a drain outside of
+	// the scope, or a log_dir block.
 	noNewReplicas bool
-	noNewLeaders  bool
 }
 
 // declare adds what the broker's block says.
 func (b *brokerModel) declare(d *config.Broker) {
 	b.dead = d.Dead && !b.Alive
 	b.drains = d.Drain || b.dead
-	b.noLeaders = d.NoLeaders
+	b.demoted = d.NoLeaders
 	b.promoted = d.Leads && !b.drains
 	b.weight = int64(max(1, d.Weight))
 	_, supportsCordon := b.Config[state.CordonConfig]
@@ -69,13 +71,13 @@ func (b *brokerModel) declare(d *config.Broker) {
 	}
 }
 
-// acceptsLeaders reports whether no block, in or outside of the scope, has leaders = false for the broker.
-func (b *brokerModel) acceptsLeaders() bool { return !b.noLeaders && !b.noNewLeaders }
+// isAllowedToLead reports whether no block, in or outside of the scope, has leaders = false for the broker.
+func (b *brokerModel) isAllowedToLead() bool { return !b.demoted && !b.demotedOutsideScope }
 
-// canLead reports whether the broker is able and allowed to lead a partition. The broker can have the replica now,
-// or get it from the plan.
-func (b *brokerModel) canLead(p *state.Partition) bool {
-	return b.acceptsLeaders() && b.ReplicaState(p).CanLead()
+// isFitToLead reports whether the broker is allowed to lead a partition, and Kafka can elect it. The broker can have
+// the replica now, or get it from the plan.
+func (b *brokerModel) isFitToLead(p *state.Partition) bool {
+	return b.isAllowedToLead() && b.ReplicaState(p).CanLead()
 }
 
 // isDown reports whether a broker does not run, and is expected back.

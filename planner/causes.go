@@ -49,7 +49,7 @@ func causesOf(c *clusterModel, t *topicModel, a *plans.Assignment) []plans.Addre
 // demotedBy returns the brokers with leaders = false that lead a partition now, or that must move back in its list.
 func demotedBy(topo *topology, t *topicModel, a *plans.Assignment) []state.BrokerID {
 	return lists.Filter(slices.Concat([]state.BrokerID{a.LeaderBefore}, a.Before), func(id state.BrokerID) bool {
-		if !topo.broker(id).noLeaders {
+		if !topo.broker(id).demoted {
 			return false
 		}
 		reordered := unmovedList(topo, t, &t.live.Partitions[a.Partition])
@@ -147,7 +147,8 @@ func reasonsFor(c *clusterModel, t *topicModel, p *state.Partition, before, afte
 	var broken domain
 	var forSpread bool
 	if unexplained {
-		broken, forSpread = brokenBound(c.topology, boundsOf(c.topology, t, &t.rules.Partitions[p.ID], len(after)), before, len(after))
+		bounds := boundsOf(c.topology, t, &t.rules.Partitions[p.ID], len(after))
+		broken, forSpread = brokenBound(c.topology, bounds, before, len(after))
 	}
 	forLeader := unexplained && !forSpread && t.want != nil && t.want.Leaders.Required
 	forEvenTopic := unexplained && !forSpread && !forLeader

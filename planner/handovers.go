@@ -55,7 +55,7 @@ func successorsOf(c *clusterModel, m *move) []state.BrokerID {
 		return nil
 	}
 	staying := lists.Filter(a.After, func(id state.BrokerID) bool {
-		return slices.Contains(a.Before, id) && c.broker(id).acceptsLeaders()
+		return slices.Contains(a.Before, id) && c.broker(id).isAllowedToLead()
 	})
 	if slices.Contains(staying, a.After[0]) {
 		return a.After[:1]

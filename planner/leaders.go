@@ -41,9 +41,9 @@ func openLeaderChoices(topo *topology, t *topicModel, partitions []placement.Par
 func needsNewLeader(topo *topology, t *topicModel, live *state.Partition, p *placement.Partition) bool {
 	preferred := topo.broker(live.Replicas[0])
 	if !t.planned() || p.Frozen {
-		return preferred.noLeaders && p.Replicas[0] != preferred.index
+		return preferred.demoted && p.Replicas[0] != preferred.index
 	}
-	return preferred.replacesFailed(live) || (!preferred.Alive && (preferred.drains || preferred.noLeaders))
+	return preferred.replacesFailed(live) || (!preferred.Alive && (preferred.drains || preferred.demoted))
 }
 
 // hasFixedOrder reports whether a pin or a vendor's placement constraint decides the order of a partition's list.
@@ -69,7 +69,7 @@ func withOrderedSuccessors(topo *topology, t *topicModel, p *state.Partition, li
 // orderOfSuccessors returns a replica list whose followers are sorted by the topic's leader preference, with demoted
 // brokers last. Kafka fails over in that order. Declarations outside of the scope never cause a reorder.
 func orderOfSuccessors(topo *topology, t *topicModel, p *state.Partition, list []state.BrokerID) []state.BrokerID {
-	isDemoted := func(id state.BrokerID) bool { return topo.broker(id).noLeaders }
+	isDemoted := func(id state.BrokerID) bool { return topo.broker(id).demoted }
 	hasUnknownRack := func(id state.BrokerID) bool { return topo.broker(id).hasUnknownRack() }
 	isRanked := t.choosesOrder() && t.want.Leaders.Places() > 0 && !slices.ContainsFunc(list, hasUnknownRack)
 	if !isRanked && !slices.ContainsFunc(list, isDemoted) {
@@ -77,7 +77,7 @@ func orderOfSuccessors(topo *topology, t *topicModel, p *state.Partition, list [
 	}
 	rank := func(id state.BrokerID) int16 {
 		switch b := topo.broker(id); {
-		case !b.acceptsLeaders():
+		case !b.isAllowedToLead():
 			return maxBrokers
 		case isRanked:
 			return leaderRank(b, &t.want.Leaders)
@@ -85,7 +85,7 @@ func orderOfSuccessors(topo *topology, t *topicModel, p *state.Partition, list [
 		return 0
 	}
 	byRank := func(a, b state.BrokerID) int { return cmp.Compare(rank(a), rank(b)) }
-	inScope := lists.Filter(list[1:], func(id state.BrokerID) bool { return !topo.broker(id).noNewLeaders })
+	inScope := lists.Filter(list[1:], func(id state.BrokerID) bool { return !topo.broker(id).demotedOutsideScope })
 	if slices.IsSortedFunc(inScope, byRank) || t.hasFixedOrder(p.ID) {
 		return list
 	}
@@ -99,7 +99,7 @@ func orderOfSuccessors(topo *topology, t *topicModel, p *state.Partition, list [
 func canReorderFollowers(topo *topology, p *state.Partition, list []state.BrokerID) bool {
 	first := topo.broker(list[0])
 	leadsAlready := first.ID == p.Leader && first.Alive
-	if !leadsAlready && !first.canLead(p) {
+	if !leadsAlready && !first.isFitToLead(p) {
 		return false
 	}
 	// Kafka refuses a list with a cordoned broker, and a drain sets the cordon.
@@ -119,9 +119,9 @@ func canReorderFollowers(topo *topology, p *state.Partition, list []state.Broker
 func withAllowedLeader(topo *topology, p *state.Partition, list []state.BrokerID) []state.BrokerID {
 	first := topo.broker(topo.firstAlive(list))
 	cannotBeElected := first.Alive && !first.ReplicaState(p).CanLead() && !slices.Equal(list, p.Target())
-	mustHandOver := topo.broker(p.Leader).noLeaders || topo.broker(leaderAfterMove(topo, p)).noLeaders
+	mustHandOver := topo.broker(p.Leader).demoted || topo.broker(leaderAfterMove(topo, p)).demoted
 	// A pin must not give leaders back to a demoted broker whose block is outside of the scope.
-	mustNotLead := prefersDemoted(topo, list) || (first.noNewLeaders && first.ID != topo.firstAlive(p.Target()))
+	mustNotLead := prefersDemoted(topo, list) || (first.demotedOutsideScope && first.ID != topo.firstAlive(p.Target()))
 	needsOtherLeader := mustHandOver || mustNotLead || cannotBeElected
 	if !needsOtherLeader || topo.namesUnregistered(list) {
 		return list
@@ -129,7 +129,7 @@ func withAllowedLeader(topo *topology, p *state.Partition, list []state.BrokerID
 	firstThat := func(holds func(*brokerModel) bool) int {
 		return slices.IndexFunc(list, func(id state.BrokerID) bool { return holds(topo.broker(id)) })
 	}
-	i := firstThat(func(b *brokerModel) bool { return b.canLead(p) })
+	i := firstThat(func(b *brokerModel) bool { return b.isFitToLead(p) })
 	if i < 0 && cannotBeElected {
 		i = firstThat(func(b *brokerModel) bool { return b.ReplicaState(p).CanLead() })
 	}
@@ -144,7 +144,7 @@ func withAllowedLeader(topo *topology, p *state.Partition, list []state.BrokerID
 
 // prefersDemoted reports whether the first broker of a list, or its first live one, has leaders = false.
 func prefersDemoted(topo *topology, list []state.BrokerID) bool {
-	return len(list) > 0 && (topo.broker(list[0]).noLeaders || topo.broker(topo.firstAlive(list)).noLeaders)
+	return len(list) > 0 && (topo.broker(list[0]).demoted || topo.broker(topo.firstAlive(list)).demoted)
 }
 
 // ledBy returns a replica list with one of its brokers first. Kafka fails over in the order of the list, so
@@ -152,7 +152,7 @@ func prefersDemoted(topo *topology, list []state.BrokerID) bool {
 func ledBy(topo *topology, list []state.BrokerID, first state.BrokerID) []state.BrokerID {
 	leader := []state.BrokerID{first}
 	followers := state.Without(list, leader)
-	last := lists.Filter(followers, func(id state.BrokerID) bool { return !topo.broker(id).acceptsLeaders() })
+	last := lists.Filter(followers, func(id state.BrokerID) bool { return !topo.broker(id).isAllowedToLead() })
 	return slices.Concat(leader, state.Without(followers, last), last)
 }
 
@@ -160,7 +160,7 @@ func ledBy(topo *topology, list []state.BrokerID, first state.BrokerID) []state.
 // It does if the topic chooses its leaders, or if its leader is on a broker with leaders = false.
 func needsElection(topo *topology, t *topicModel, p *state.Partition) bool {
 	first, leader := p.Target()[0], leaderAfterMove(topo, p)
-	wanted := t.choosesLeaders() || topo.broker(leader).noLeaders
+	wanted := t.choosesLeaders() || topo.broker(leader).demoted
 	return wanted && topo.broker(first).ReplicaState(p).CanLead() && p.Leader != first && leader != first
 }
 

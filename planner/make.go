@@ -73,7 +73,9 @@ func makeOnce(d *config.Desired, s *state.Snapshot, o Options) *plans.Plan {
 // planTopics chooses brokers, leaders and log dirs, and adds the changes of the topics to the plan. Placement knows
 // only whether the copies fit in the end. It runs again if no order of the moves is found in which every copy has disk
 // space when it starts.
-func planTopics(c *clusterModel, topics []*topicModel, p *plans.Plan, o Options, r *diagnostics) (*placement.Solution, *diskPlan) {
+func planTopics(
+	c *clusterModel, topics []*topicModel, p *plans.Plan, o Options, r *diagnostics,
+) (*placement.Solution, *diskPlan) {
 	const maxAttempts = 10
 	for attempt := 1; ; attempt++ {
 		solution, balance, shortfall := place(c, topics)
@@ -154,7 +156,9 @@ func reportOnBrokers(c *clusterModel, topics []*topicModel, p *plans.Plan, after
 
 // checkCompletePlan runs the checks that need the finished plan: what -target leaves out, a default min ISR that
 // is too high, consent that nothing needs, and the policies.
-func checkCompletePlan(c *clusterModel, topics []*topicModel, p *plans.Plan, after *state.Snapshot, o Options, r *diagnostics) {
+func checkCompletePlan(
+	c *clusterModel, topics []*topicModel, p *plans.Plan, after *state.Snapshot, o Options, r *diagnostics,
+) {
 	if len(o.Targets) > 0 && !o.Scope.Limited {
 		warnPartial(c, topics, p, r)
 		checkPartialLosses(c.config, c.snapshot, p, r)
@@ -255,7 +259,8 @@ func checkCluster(c *clusterModel, r *diagnostics) bool {
 		r.fail("cluster_id_mismatch", "", c.config.Cluster.Source, "This is the wrong cluster",
 			fmt.Sprintf("The configuration is for cluster %q, but this is cluster %q. Nothing was planned.", want, actual))
 	case c.snapshot.NotOffered.Replicas && !c.config.Cluster.Hosted:
-		r.fail("not_offered", "", c.config.Cluster.Source, "The cluster does not list the replicas of its partitions", "", plans.HostedAdvice)
+		r.fail("not_offered", "", c.config.Cluster.Source,
+			"The cluster does not list the replicas of its partitions", "", plans.HostedAdvice)
 	}
 	return len(r.list) == 0
 }
@@ -287,7 +292,12 @@ func finish(p *plans.Plan, desired *config.Desired, o Options, r *diagnostics) *
 		}
 	}
 	slices.SortStableFunc(r.list, func(a, b diag.Diagnostic) int {
-		return cmp.Or(cmp.Compare(a.File, b.File), cmp.Compare(a.Line, b.Line), cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Code, b.Code))
+		return cmp.Or(
+			cmp.Compare(a.File, b.File),
+			cmp.Compare(a.Line, b.Line),
+			cmp.Compare(a.Topic, b.Topic),
+			cmp.Compare(a.Code, b.Code),
+		)
 	})
 	p.AddFindings(r.list, cmp.Or(desired, &config.Desired{}).IgnoredWarnings)
 	p.Errored = p.Errored || diag.HasErrors(p.Diagnostics)

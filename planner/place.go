@@ -166,8 +166,8 @@ func leaveCordons(c *clusterModel, t *topicModel) (again bool) {
 func awaitSync(topo *topology, t *topicModel) (again bool) {
 	for i := range t.livePartitions() {
 		p := &t.live.Partitions[i]
-		canLead := func(id state.BrokerID) bool { return topo.broker(id).ReplicaState(p).CanLead() }
-		if slices.ContainsFunc(t.after[i], canLead) || !slices.ContainsFunc(p.Target(), canLead) {
+		isElectable := func(id state.BrokerID) bool { return topo.broker(id).ReplicaState(p).CanLead() }
+		if slices.ContainsFunc(t.after[i], isElectable) || !slices.ContainsFunc(p.Target(), isElectable) {
 			continue
 		}
 		if lagging := topo.online(p, t.after[i]); len(lagging) > 0 && t.awaitsSync[p.ID] == nil {

@@ -127,7 +127,7 @@ func stuckPartitions(
 			return t.planned() && t.startsMoves() && t.rules.Partitions[i].Frozen && stays(t, i)
 		})
 	}
-	if b.Alive && b.noLeaders {
+	if b.Alive && b.demoted {
 		collect(findings.NoOtherLeader, func(t *topicModel, i int) bool { return c.firstAlive(t.after[i]) == b.ID })
 	}
 	if b.drains || len(b.logDirBlocks) > 0 {

@@ -20,7 +20,7 @@ func newScopedModel(d *config.Desired, s *state.Snapshot, scope plans.Scope) (*c
 		b, within := c.broker(block.ID), c.config.DeclaredBroker(block.ID)
 		emptiesOutsideScope := (block.Drain || block.Dead) && !within.Drain && !within.Dead
 		b.noNewReplicas = b.noNewReplicas || emptiesOutsideScope
-		b.noNewLeaders = block.NoLeaders && !within.NoLeaders
+		b.demotedOutsideScope = block.NoLeaders && !within.NoLeaders
 		isInScope := func(dir config.LogDir) bool { return slices.Contains(within.LogDirs, dir) }
 		b.closeLogDirs(slices.DeleteFunc(slices.Clone(block.LogDirs), isInScope))
 	}

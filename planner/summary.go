@@ -44,7 +44,7 @@ func optimality(
 	leaders := solution.LeaderMovesBound
 	for i := range changes {
 		for _, a := range changes[i].Assignments {
-			if c.broker(a.LeaderBefore).noLeaders && slices.Contains(a.After, a.LeaderBefore) {
+			if c.broker(a.LeaderBefore).demoted && slices.Contains(a.After, a.LeaderBefore) {
 				leaders++ // Placement's minimum counts only the leaders whose replica leaves.
 			}
 		}

@@ -22,7 +22,7 @@ func (c *clusterModel) ownsMove(t *topicModel, p *state.Partition) bool {
 // The demoted broker stays the leader until a move ends if another tool started that move, if none of the move's
 // targets is in sync, or if the move includes an unregistered broker.
 func demotionOf(c *clusterModel, t *topicModel, p *state.Partition, after []state.BrokerID) []state.BrokerID {
-	if !c.broker(p.Leader).noLeaders && !prefersDemoted(c.topology, p.Target()) {
+	if !c.broker(p.Leader).demoted && !prefersDemoted(c.topology, p.Target()) {
 		return nil
 	}
 	isMovedByOthers := p.InFlight() && !c.ownsMove(t, p)
@@ -38,7 +38,7 @@ func interimOrder(topo *topology, p *state.Partition, after []state.BrokerID) []
 	before := p.Target()
 	for _, id := range slices.Concat(after[:1], []state.BrokerID{p.Leader}, after, before) {
 		switch b := topo.broker(id); {
-		case !slices.Contains(before, id) || !b.acceptsLeaders() || b.ReplicaState(p) != state.InSync:
+		case !slices.Contains(before, id) || !b.isAllowedToLead() || b.ReplicaState(p) != state.InSync:
 		case id == after[0] && state.SameSet(before, after):
 			return after
 		default:

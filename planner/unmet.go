@@ -252,9 +252,9 @@ func judgeDemotion(c *clusterModel, b *brokerModel, t *topicModel, p *state.Part
 	switch after := t.after[p.ID]; {
 	case after[0] != b.ID:
 		return hindrance{}
-	case !slices.ContainsFunc(after, func(id state.BrokerID) bool { return c.broker(id).acceptsLeaders() }):
+	case !slices.ContainsFunc(after, func(id state.BrokerID) bool { return c.broker(id).isAllowedToLead() }):
 		return hindrance{plans.Exempt, "no other replica can ever lead"}
-	case !slices.ContainsFunc(after, func(id state.BrokerID) bool { return c.broker(id).canLead(p) }):
+	case !slices.ContainsFunc(after, func(id state.BrokerID) bool { return c.broker(id).isFitToLead(p) }):
 		return outOfSync
 	}
 	return whyUnchanged(c, t, p)

@@ -97,10 +97,11 @@ func whyAssignmentFails(topo *topology, t *topicModel, a *plans.Assignment) stri
 	if topo.namesUnregistered(a.After) {
 		return "with a broker that is not registered"
 	}
-	canLead := func(id state.BrokerID) bool {
+	isElectable := func(id state.BrokerID) bool {
 		return topo.broker(id).ReplicaState(&t.live.Partitions[a.Partition]).CanLead()
 	}
-	if !canLead(a.LeaderAfter) && (slices.ContainsFunc(a.After, canLead) || slices.ContainsFunc(a.Before, canLead)) {
+	hasElectable := slices.ContainsFunc(a.After, isElectable) || slices.ContainsFunc(a.Before, isElectable)
+	if hasElectable && !isElectable(a.LeaderAfter) {
 		return "led by a replica that is out of sync"
 	}
 	return ""
@@ -112,7 +113,7 @@ func brokenLeaderRule(topo *topology, t *topicModel, end *state.Partition) strin
 	if topo.namesUnregistered(end.Replicas) || t.hasObservers {
 		return "" // This partition cannot get a new list.
 	}
-	if topo.broker(end.Leader).noLeaders && len(electable(topo, t, end)) > 0 {
+	if topo.broker(end.Leader).demoted && len(electable(topo, t, end)) > 0 {
 		return "which has leaders = false"
 	}
 	if !t.planned() || !t.rules.LeaderRequired {
@@ -139,7 +140,7 @@ func electable(topo *topology, t *topicModel, end *state.Partition) []state.Brok
 	if live := t.livePartitions(); int(end.ID) < len(live) {
 		before = &live[end.ID]
 	}
-	cannotLead := func(id state.BrokerID) bool { return !topo.broker(id).canLead(before) }
+	cannotLead := func(id state.BrokerID) bool { return !topo.broker(id).isFitToLead(before) }
 	return slices.DeleteFunc(topo.online(end, end.ISR), cannotLead)
 }
 
