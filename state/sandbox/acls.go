@@ -87,7 +87,7 @@ func describeACLs(c *call, req *kmsg.DescribeACLsRequest, resp *kmsg.DescribeACL
 	if byName {
 		filter.Principal = nil
 	}
-	for _, acl := range c.acls {
+	for _, acl := range c.asShown().acls {
 		if !matchesACL(filter, acl) {
 			continue
 		}
@@ -123,6 +123,7 @@ func ACLOf(w kmsg.CreateACLsRequestCreation) state.ACL {
 }
 
 func createACLs(c *call, req *kmsg.CreateACLsRequest, resp *kmsg.CreateACLsResponse) {
+	c.saveCatalog()
 	for i, w := range req.Creations {
 		isFilter := w.ResourceType <= kmsg.ACLResourceTypeAny || w.Operation <= kmsg.ACLOperationAny ||
 			w.PermissionType <= kmsg.ACLPermissionTypeAny || w.ResourcePatternType <= kmsg.ACLResourcePatternTypeMatch
@@ -140,6 +141,7 @@ func createACLs(c *call, req *kmsg.CreateACLsRequest, resp *kmsg.CreateACLsRespo
 }
 
 func deleteACLs(c *call, req *kmsg.DeleteACLsRequest, resp *kmsg.DeleteACLsResponse) {
+	c.saveCatalog()
 	for i := range req.Filters {
 		result := &resp.Results[i]
 		result.ErrorCode, result.ErrorMessage = encodeError(c.aclError())

@@ -225,6 +225,7 @@ func (c *cluster) removeThrottleLists() {
 		for _, key := range []string{state.LeaderList, state.FollowerList} {
 			if t := c.topics[name]; t.overrides[key] != "" {
 				c.reportDisturbance(Disturbance{Topic: name, Config: key})
+				c.saveCatalog()
 				delete(t.overrides, key)
 				t.readThrottles()
 				c.ratesStale = true

@@ -22,10 +22,11 @@ type (
 )
 
 func describeConfigs(c *call, req *kmsg.DescribeConfigsRequest, resp *kmsg.DescribeConfigsResponse) {
+	shown := c.asShown()
 	for i := range req.Resources {
 		r := &req.Resources[i]
 		out := &resp.Resources[i]
-		entries, err := c.configsOf(r.ResourceType, r.ResourceName, r.ConfigNames)
+		entries, err := shown.configsOf(r.ResourceType, r.ResourceName, r.ConfigNames)
 		out.ErrorCode, out.ErrorMessage = encodeError(err)
 		for _, e := range c.visible(r, entries) {
 			if r.ConfigNames == nil || slices.Contains(r.ConfigNames, e.Name) {
@@ -195,6 +196,7 @@ func (c *call) alter(r *kmsg.IncrementalAlterConfigsRequestResource, validateOnl
 	if validateOnly {
 		return nil
 	}
+	c.saveCatalog()
 	for name, value := range next {
 		c.saveOldConfig(r.ResourceType, r.ResourceName, name)
 		delete(values, name)

@@ -25,6 +25,7 @@ func metadata(c *call, req *kmsg.MetadataRequest, resp *kmsg.MetadataResponse) {
 		}
 		return
 	}
+	c = c.asShown()
 	resp.ClusterID = &c.id
 	resp.ControllerID = c.controller
 	for _, b := range c.live() {
@@ -68,7 +69,7 @@ func (c *call) showTopic(t *topic, out *kmsg.MetadataResponseTopic) {
 	out.Partitions = make([]kmsg.MetadataResponseTopicPartition, len(t.partitions))
 	for i, p := range t.partitions {
 		m := &out.Partitions[i]
-		v := c.laggingMetadata(p)
+		v := c.laggingMetadata(p, c.broker.lag)
 		m.Partition = p.id
 		m.Leader = v.leader
 		m.LeaderEpoch = v.epoch
@@ -135,6 +136,7 @@ const pageLimit = 2000
 func describeTopicPartitions(
 	c *call, req *kmsg.DescribeTopicPartitionsRequest, resp *kmsg.DescribeTopicPartitionsResponse,
 ) {
+	c = c.asShown()
 	resp.Topics = nil
 	names := slices.Clone(c.names)
 	if len(req.Topics) > 0 {
@@ -182,7 +184,7 @@ func describeTopicPartitions(
 }
 
 func (c *call) describePartition(p *partition) kmsg.DescribeTopicPartitionsResponseTopicPartition {
-	v := c.laggingMetadata(p)
+	v := c.laggingMetadata(p, c.broker.lag)
 	out := kmsg.DescribeTopicPartitionsResponseTopicPartition{
 		Partition:              p.id,
 		LeaderID:               v.leader,

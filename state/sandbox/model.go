@@ -46,6 +46,8 @@ type broker struct {
 	static map[string]string
 	// outdated is nil unless the broker is cut off from the controller.
 	outdated *outdatedMetadata
+	// lag is how late the broker shows changes; see lag.go.
+	lag time.Duration
 
 	listener net.Listener
 	// reservation has the connections that keep the broker's port reserved; see reservePort.
@@ -114,7 +116,7 @@ type partition struct {
 	// pending has the writes that are not committed yet, oldest first.
 	pending []write
 	// The field past has the earlier states that the metadata still shows; see Options.MetadataLag.
-	past []pastMetadata
+	past history[partitionMetadata]
 }
 
 // follower is a replica that is out of sync, and copies from its leader whenever it can. Replicas
@@ -224,6 +226,8 @@ type cluster struct {
 	growing []*partition
 	steady  []*partition
 	now     time.Time
+	// The field past has the earlier catalogs that brokers still show; see lag.go.
+	past history[catalog]
 	// lastFault is when a fault last changed an answer.
 	lastFault time.Time
 	// automationRuns counts how often runAutomation has acted. nextAutomation is when it acts next.
@@ -257,6 +261,7 @@ func (c *cluster) live() []*broker {
 }
 
 func (c *cluster) addTopic(name string) *topic {
+	c.saveCatalog()
 	internal := name == "__consumer_offsets" || name == "__transaction_state" || name == "__share_group_state"
 	t := &topic{name: name, internal: internal, overrides: map[string]string{}}
 	c.created++
@@ -270,6 +275,7 @@ func (c *cluster) addTopic(name string) *topic {
 }
 
 func (c *cluster) removeTopic(t *topic) {
+	c.saveCatalog()
 	for _, p := range t.partitions {
 		for _, b := range p.log.batches {
 			c.storedBytes -= int64(len(b.data))
@@ -300,6 +306,7 @@ func (c *cluster) partition(name string, id int32) *partition {
 
 // addPartition adds a new, empty partition. Its replicas on live brokers start in sync.
 func (c *cluster) addPartition(t *topic, replicas []int32) *partition {
+	c.saveCatalog()
 	p := &partition{topic: t, id: int32(len(t.partitions)), replicas: replicas, leader: -1}
 	c.createLogs(p, replicas)
 	for _, id := range replicas {

@@ -100,7 +100,7 @@ type Replication struct {
 	// Replicas includes the replicas that a move is adding.
 	Replicas int
 	InSync   int
-	// Shown is the size of the ISR according to the metadata; see Options.MetadataLag.
+	// Shown is the size of the ISR according to the broker that is furthest behind; see Options.MetadataLag.
 	Shown int
 	// Required is how many replicas must be in sync for a write with acks=all.
 	Required int
@@ -123,7 +123,7 @@ func (v View) Replication(tp state.TopicPartition) (Replication, bool) {
 		Leader:   state.BrokerID(p.leader),
 		Replicas: len(p.replicas),
 		InSync:   len(p.isr),
-		Shown:    len(v.cluster.laggingMetadata(p).isr),
+		Shown:    len(v.cluster.laggingMetadata(p, v.cluster.longestLag()).isr),
 		Required: v.cluster.effectiveMinISR(p),
 		InFlight: p.inFlight(),
 		Bytes:    p.size,
@@ -182,6 +182,9 @@ func (v View) Followers() []Follower {
 
 // LastFault returns when a Fault, HideConfig or CutOff last changed an answer, or the zero time.
 func (v View) LastFault() time.Time { return v.cluster.lastFault }
+
+// MetadataLag returns how late the broker that is furthest behind shows changes.
+func (v View) MetadataLag() time.Duration { return v.cluster.longestLag() }
 
 // Hindered reports whether a test is slowing copies down: Traffic makes a partition grow, or
 // StallMove stops a move between log dirs.

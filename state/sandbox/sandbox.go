@@ -56,8 +56,8 @@ type Options struct {
 	// bytes. In Kafka, a throttled copy grows in bursts.
 	SizeStep int64
 
-	// MetadataLag is how long metadata still shows a partition as it was before a change.
-	// ListPartitionReassignments is always current.
+	// MetadataLag is how late all brokers show a change of topics, partitions, configs, ACLs or quotas. The
+	// controller's answers, such as ListPartitionReassignments, are always current. See also DelayMetadata.
 	MetadataLag time.Duration
 
 	// MutationRate is the quota controller_mutation_rate for new topics, in partitions per second. 0 means no limit.
@@ -115,6 +115,9 @@ func Start(o Options) (*Sandbox, error) {
 	c, err := load(o)
 	if err != nil {
 		return nil, err
+	}
+	for _, b := range c.brokers {
+		b.lag = o.MetadataLag
 	}
 	s := &Sandbox{
 		clock:   o.Clock,

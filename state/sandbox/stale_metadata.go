@@ -2,7 +2,6 @@ package sandbox
 
 import (
 	"fmt"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -10,8 +9,7 @@ import (
 	"ballast/state"
 )
 
-// This file simulates stale metadata in two ways: one broker that is cut off from the controller,
-// and a delay with which all brokers show changes (Options.MetadataLag).
+// This file simulates a broker that is cut off from the controller. For brokers that are only late, see lag.go.
 
 // outdatedMetadata is the frozen metadata of a broker that is cut off.
 type outdatedMetadata struct {
@@ -66,39 +64,4 @@ func (s *Sandbox) Reconnect(id state.BrokerID) {
 	c, unlock := s.lock()
 	defer unlock()
 	c.byID[int32(id)].outdated = nil
-}
-
-// partitionMetadata is a partition as a broker's metadata shows it.
-type partitionMetadata struct {
-	leader, epoch      int32
-	replicas, isr, elr []int32
-}
-
-func (p *partition) metadata() partitionMetadata {
-	return partitionMetadata{leader: p.leader, epoch: p.epoch, replicas: p.replicas, isr: p.isr, elr: p.elr}
-}
-
-// pastMetadata is an earlier state of a partition, which the metadata shows until the given time.
-type pastMetadata struct {
-	partitionMetadata
-	until time.Time
-}
-
-// laggingMetadata returns a partition as metadata shows it, MetadataLag ago.
-func (c *cluster) laggingMetadata(p *partition) partitionMetadata {
-	for len(p.past) > 0 && !c.now.Before(p.past[0].until) {
-		p.past = p.past[1:]
-	}
-	if len(p.past) > 0 {
-		return p.past[0].partitionMetadata
-	}
-	return p.metadata()
-}
-
-// saveMetadata keeps the present metadata of a partition for MetadataLag. Call it before a change.
-func (c *cluster) saveMetadata(p *partition) {
-	until := c.now.Add(c.MetadataLag)
-	if c.MetadataLag > 0 && (len(p.past) == 0 || p.past[len(p.past)-1].until.Before(until)) {
-		p.past = append(p.past, pastMetadata{partitionMetadata: p.metadata(), until: until})
-	}
 }

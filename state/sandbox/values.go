@@ -67,6 +67,7 @@ func (c *cluster) loadValues(s *state.Snapshot) {
 
 // setValue sets a plain value, or deletes it if value is nil.
 func (c *cluster) setValue(e state.Entity, key string, value *string) {
+	c.saveCatalog()
 	if c.values[e] == nil {
 		c.values[e] = map[string]string{}
 	}
@@ -115,6 +116,7 @@ func describeQuotas(c *call, req *kmsg.DescribeClientQuotasRequest, resp *kmsg.D
 	if resp.ErrorCode != 0 {
 		return
 	}
+	c = c.asShown()
 	resp.Entries = []kmsg.DescribeClientQuotasResponseEntry{}
 	for _, e := range slices.SortedFunc(maps.Keys(c.values), state.Entity.Compare) {
 		entity := state.ParseQuotaEntity(e.Name)

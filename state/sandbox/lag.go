@@ -1,0 +1,143 @@
+package sandbox
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"ballast/state"
+)
+
+// This file makes brokers show changes late, as busy ones do. The cluster remembers its earlier states, and a broker
+// answers from the state of a moment ago. That covers topics, partitions, leaders, ISRs, configs, ACLs and quotas.
+// The controller's answers, the list of live brokers, log dirs and records are always current.
+
+// DelayMetadata sets how late one broker shows changes, in place of Options.MetadataLag. Call it before the changes.
+// It fails if the broker is unknown.
+func (s *Sandbox) DelayMetadata(id state.BrokerID, lag time.Duration) error {
+	c, unlock := s.lock()
+	defer unlock()
+	b := c.byID[int32(id)]
+	if b == nil {
+		return fmt.Errorf("sandbox: unknown broker %d", id)
+	}
+	b.lag = lag
+	return nil
+}
+
+// longestLag returns the delay of the broker that is furthest behind.
+func (c *cluster) longestLag() (longest time.Duration) {
+	for _, b := range c.brokers {
+		longest = max(longest, b.lag)
+	}
+	return longest
+}
+
+// history has the earlier states of something, oldest first.
+type history[T any] []pastState[T]
+
+type pastState[T any] struct {
+	state      T
+	replacedAt time.Time
+}
+
+// save keeps the present state for the brokers that are behind. Call it before a change.
+func (h *history[T]) save(c *cluster, present func() T) {
+	if c.longestLag() == 0 {
+		return
+	}
+	*h = h.after(c.now.Add(-c.longestLag()))
+	isSaved := len(*h) > 0 && (*h)[len(*h)-1].replacedAt.Equal(c.now)
+	if !isSaved {
+		*h = append(*h, pastState[T]{state: present(), replacedAt: c.now})
+	}
+}
+
+// after returns the states that were replaced after a moment. The first of them was valid at that moment. If there is
+// none, the present state was.
+func (h history[T]) after(moment time.Time) history[T] {
+	for len(h) > 0 && !h[0].replacedAt.After(moment) {
+		h = h[1:]
+	}
+	return h
+}
+
+// partitionMetadata is a partition as a broker's metadata shows it.
+type partitionMetadata struct {
+	leader, epoch      int32
+	replicas, isr, elr []int32
+}
+
+func (p *partition) metadata() partitionMetadata {
+	return partitionMetadata{leader: p.leader, epoch: p.epoch, replicas: p.replicas, isr: p.isr, elr: p.elr}
+}
+
+// saveMetadata must be called before a partition's metadata changes.
+func (c *cluster) saveMetadata(p *partition) { p.past.save(c, p.metadata) }
+
+// laggingMetadata returns a partition as a broker with the given delay shows it.
+func (c *cluster) laggingMetadata(p *partition, lag time.Duration) partitionMetadata {
+	if past := p.past.after(c.now.Add(-lag)); len(past) > 0 {
+		return past[0].state
+	}
+	return p.metadata()
+}
+
+// catalog is the metadata apart from the state of each partition. Its fields are copies of those of the cluster.
+type catalog struct {
+	names    []string
+	topics   map[string]*topic
+	topicIDs map[[16]byte]*topic
+	values   map[state.Entity]map[string]string
+	acls     []state.ACL
+	// dynamic has the dynamic configs of each broker.
+	dynamic map[int32]map[string]string
+}
+
+// saveCatalog must be called before topics, partition counts, configs, ACLs or plain values change.
+func (c *cluster) saveCatalog() { c.past.save(c, c.copyCatalog) }
+
+func (c *cluster) copyCatalog() catalog {
+	saved := catalog{
+		names:    slices.Clone(c.names),
+		topics:   map[string]*topic{},
+		topicIDs: map[[16]byte]*topic{},
+		values:   map[state.Entity]map[string]string{},
+		acls:     slices.Clone(c.acls),
+		dynamic:  map[int32]map[string]string{},
+	}
+	for name, t := range c.topics {
+		old := *t
+		old.overrides = maps.Clone(t.overrides)
+		saved.topics[name] = &old
+		saved.topicIDs[t.id] = &old
+	}
+	for e, values := range c.values {
+		saved.values[e] = maps.Clone(values)
+	}
+	for _, b := range c.brokers {
+		saved.dynamic[b.id] = maps.Clone(b.dynamic)
+	}
+	return saved
+}
+
+// asShown returns the call with the catalog that its broker shows. The result is only for reading.
+func (c *call) asShown() *call {
+	past := c.past.after(c.now.Add(-c.broker.lag))
+	if len(past) == 0 {
+		return c
+	}
+	old := past[0].state
+	shown := *c
+	shown.cluster = new(*c.cluster)
+	shown.names = old.names
+	shown.topics = old.topics
+	shown.topicIDs = old.topicIDs
+	shown.values = old.values
+	shown.defaults = old.values[state.Entity{Block: state.BrokerDefaults.Block}]
+	shown.acls = old.acls
+	shown.broker = new(*c.broker)
+	shown.broker.dynamic = old.dynamic[c.broker.id]
+	return &shown
+}
