@@ -32,6 +32,8 @@ type prerequisite struct {
 // stepState sums up the tasks of a step.
 type stepState struct {
 	active bool
+	// onlyLate means that the controller has carried out all active tasks, and only brokers are behind.
+	onlyLate bool
 	// unmetNeed is a task that has not succeeded and that the run no longer waits for, or nil.
 	unmetNeed *step.Task
 }
@@ -109,7 +111,8 @@ func (s *stepTasks) updateTask(i int) {
 		if before.unmetNeed != nil && w.isNeeded {
 			t.UnmetNeed = before.unmetNeed
 		}
-		waits = waits || before.active || t.UnmetNeed != nil
+		overtakes := before.onlyLate && t.IsUrgent()
+		waits = waits || (before.active && !overtakes) || t.UnmetNeed != nil
 	}
 	t.SetTurnIf(waits, step.AwaitsTask)
 }
@@ -119,6 +122,8 @@ func stateOf(tasks ...*step.Task) (s stepState) {
 		switch {
 		case t == nil, t.Status == step.Succeeded:
 		case t.Active():
+			_, copies := t.Kind.(step.Copier) // A copy that is late may have been cancelled.
+			s.onlyLate = t.Late && !copies && (s.onlyLate || !s.active)
 			s.active = true
 		case s.unmetNeed == nil:
 			s.unmetNeed = t

@@ -96,6 +96,13 @@ func (l *lab) passTime(d time.Duration) {
 	}
 }
 
+// letBrokersCatchUp advances the clock until all brokers show the cluster as it is now.
+func (l *lab) letBrokersCatchUp() {
+	var lag time.Duration
+	l.Inspect(func(v sandbox.View) { lag = v.MetadataLag() })
+	l.clock.Advance(lag)
+}
+
 // newLab starts a lab with the given topics on six brokers in three racks.
 func newLab(t *testing.T, topics ...state.Topic) *lab {
 	t.Helper()

@@ -34,6 +34,7 @@ type loop struct {
 	settings      *settings.Settings
 	leaderChanges *step.LeaderBudget
 	disks         *disks.Disks
+	lag           *lagWatch
 
 	queues []*queue
 	// tasks has the tasks of all queues, including the finished ones.
@@ -67,6 +68,7 @@ func newLoop(r parts, kinds []step.Kind, answers map[journal.Request]journal.Out
 		settings:       r.settings,
 		leaderChanges:  r.leaderChanges,
 		disks:          r.disks,
+		lag:            newLagWatch(r.session, r.job),
 		lastChange:     r.session.View.At,
 		lastInProgress: r.session.View.At,
 	}
@@ -121,6 +123,7 @@ func (l *loop) runRounds() error {
 		if err := l.checkDeadlines(); err != nil {
 			return err
 		}
+		l.lag.askBrokers()
 		if err := l.session.Sleep(l.nextWait()); err != nil {
 			return err
 		}
@@ -178,6 +181,7 @@ func (l *loop) finish() error {
 			return err
 		}
 	}
+	l.lag.update(l.tasks)
 	l.dependencies.update()
 	return nil
 }
@@ -213,37 +217,75 @@ func (l *loop) check(t *step.Task) step.Observation {
 // updateStatus changes the state of a task according to what the cluster shows.
 func (l *loop) updateStatus(t *step.Task, seen step.Observation) {
 	now := l.session.View.At
+	wasLate := t.Late
 	t.Seen = seen.Stage
+	t.Late = false
 	switch seen.Stage {
 	case step.StageCompleted:
 		t.SetStatus(step.Succeeded)
+		if wasLate {
+			l.lag.progress = now
+		}
 	case step.StageInProgress:
 		t.SetStatus(step.Submitted)
 		t.Reply = max(t.Reply, step.Confirmed)
 		t.MismatchSince = time.Time{}
 		t.WaitFor(cmp.Or(moves.SlowedByPause(l.session, l.job, t), seen.Blocker), now)
+		l.lag.watch(t, nil)
 	case step.StageUnknown:
 		t.WaitFor(event.ClusterBlocker("unknown", event.NoBroker, "Check that the brokers answer.", "%s", seen.Why), now)
 	case step.StageAltered, step.StageConflict:
-		var remedies []diag.Remedy
-		if seen.Remedy != nil {
-			remedies = append(remedies, *seen.Remedy)
-		}
-		if t.MismatchLasts(now) {
-			l.failOutdated(t, seen.Why, remedies...)
-		}
+		l.awaitAgreement(t, seen)
+	case step.StageLate:
+		l.awaitWrite(t, seen)
 	case step.StageNotStarted:
 		switch {
 		case t.Status == step.Pending:
 			t.MismatchSince = time.Time{}
-		// The effect of the request may not be visible yet.
-		case !t.MismatchLasts(now):
 		case t.Reply != step.Unconfirmed:
-			l.failOutdated(t, t.Kind.Info().WhyReverted)
-		default:
+			l.awaitWrite(t, seen)
+		case t.MismatchLasts(now):
 			l.retry(t, errors.New("its request got no answer"))
 		}
 	}
+}
+
+// awaitWrite handles a task whose request was carried out, but whose effect the cluster does not show. The task waits,
+// unless it is known to be undone or has waited for too long.
+func (l *loop) awaitWrite(t *step.Task, seen step.Observation) {
+	now := l.session.View.At
+	lasts := t.MismatchLasts(now)
+	t.Late = now.Sub(t.MismatchSince) >= session.LateAfter
+	sightings := l.lag.watch(t, seen.Answers)
+	info := t.Kind.Info()
+	// A move of an earlier run is watched only for the sake of its throttle, which it no longer needs.
+	isOver := seen.Stage == step.StageNotStarted && (t.Step == nil || info.BypassesMetadata)
+	switch {
+	case lasts && (isOver || sightings.isUndone()):
+		l.failOutdated(t, info.WhyReverted)
+	case l.lag.isOverdue(t.MismatchSince):
+		l.failOutdated(t, whyNotVerified(sightings, seen.Why))
+	case !t.Late:
+		t.WaitFor(nil, now)
+	}
+}
+
+// awaitAgreement handles a task that the view contradicts. The view is one broker's answer, so the task fails only
+// once the other brokers show the same, or have had enough time for that.
+func (l *loop) awaitAgreement(t *step.Task, seen step.Observation) {
+	isDisputed := l.lag.watch(t, nil).isDisputed
+	if !t.MismatchLasts(l.session.View.At) {
+		return
+	}
+	if isDisputed && !l.lag.isOverdue(t.MismatchSince) {
+		t.WaitFor(event.MetadataBlocker(nil, fmt.Sprintf("the same state of topic %q", t.Topic)), l.session.View.At)
+		return
+	}
+	var remedies []diag.Remedy
+	if seen.Remedy != nil {
+		remedies = append(remedies, *seen.Remedy)
+	}
+	l.failOutdated(t, seen.Why, remedies...)
 }
 
 // fail gives up on a task. The pending tasks with the same address fail as well, because the plan's
@@ -340,6 +382,9 @@ func (l *loop) ready(q *queue) (ready []*step.Task) {
 			continue
 		}
 		blocker := moves.GateWithPause(l.session, l.job, t, q.kind.Gate)
+		if blocker == nil {
+			blocker = l.lag.gate(t)
+		}
 		logGate(t, blocker)
 		t.WaitFor(blocker, now)
 		if blocker == nil {
@@ -448,8 +493,15 @@ func (l *loop) waitForQuota(tasks []*step.Task, othersPassed bool) {
 // mayBeStaleCordon reports whether Kafka may have refused a task because of a cordon that was just
 // removed. The controller learns of the removal only from the broker's next heartbeat.
 func (l *loop) mayBeStaleCordon(t *step.Task, err error) bool {
-	isEarly := t.Retries == 0 || l.session.Clock.Now().Sub(t.FirstTry) < session.MetadataGracePeriod
-	return isEarly && state.IsCordonRefusal(err)
+	if !state.IsCordonRefusal(err) {
+		return false
+	}
+	patience := session.MetadataGracePeriod
+	uncordons := func(s *plans.Step) bool { return !*s.Cordon }
+	if len(l.session.Recorded.Lifted) > 0 || slices.ContainsFunc(l.job.StepsOf(plans.Cordon), uncordons) {
+		patience = state.LagTimeout // The broker may not have learned of the removal itself.
+	}
+	return t.Retries == 0 || l.session.Clock.Now().Sub(t.FirstTry) < patience
 }
 
 // downBrokers returns the target brokers of a task's move that are down. Before Kafka 4.0, a broker that
@@ -469,7 +521,8 @@ func (l *loop) postpone() {
 		if t.Blocker == nil {
 			continue
 		}
-		overdue := t.Blocker.Lasting || l.session.View.At.Sub(t.BlockedSince) >= l.job.Limits.GateTimeout.Duration()
+		hasTimedOut := l.session.View.At.Sub(t.BlockedSince) >= l.job.Limits.GateTimeout.Duration()
+		overdue := t.Blocker.Lasting || (hasTimedOut && !t.Blocker.IsLag())
 		// A blocker counts as a change only the first time that it postpones a task. Otherwise a gate that
 		// keeps opening and closing would keep the run alive forever.
 		if overdue && !t.Postponed && !slices.Contains(t.PostponedBy, t.Blocker.Key()) {
@@ -516,6 +569,9 @@ func (l *loop) checkDeadlines() error {
 		l.lastInProgress = l.session.View.At
 	}
 	limit := 2*l.job.Limits.GateTimeout.Duration() + l.job.Limits.Elections.Every.Duration() + time.Minute
+	if slices.ContainsFunc(l.tasks, func(t *step.Task) bool { return t.Blocker.IsLag() }) {
+		limit += 2 * state.LagTimeout // A task can wait for the end of an earlier move, and then for its throttle.
+	}
 	if idle := l.session.View.At.Sub(session.Latest(l.lastInProgress, l.lastChange)); idle > limit {
 		return fmt.Errorf("the %s could not start for %s", describeTasks(lists.Filter(l.tasks, isNext)), phrase.Round(idle))
 	}

@@ -151,13 +151,19 @@ func TestSlowReadsDoNotKeepTasksFromStarting(t *testing.T) {
 // Within a case, the observations are one metadata grace period apart.
 func TestOnlyALastingMismatchFailsATask(t *testing.T) {
 	moving := step.InProgress(nil)
+	onlyOn := func(shows, lacks state.BrokerID) step.Observation {
+		answers := &step.Answers{ShownBy: []state.BrokerID{shows}, Behind: []state.BrokerID{lacks}}
+		return step.Observation{Stage: step.StageLate, Answers: answers}
+	}
 	for name, c := range map[string]struct {
 		observations []step.Observation
 		want         step.Status
 		gate         string
 	}{
 		"one stale answer":    {[]step.Observation{moving, step.NotStarted}, step.Submitted, "open"},
-		"undone":              {[]step.Observation{moving, step.NotStarted, step.NotStarted}, step.Outdated, "open"},
+		"late":                {[]step.Observation{moving, step.NotStarted, step.NotStarted}, step.Submitted, "metadata"},
+		"late on another":     {[]step.Observation{onlyOn(1, 2), onlyOn(1, 2)}, step.Submitted, "metadata"},
+		"undone":              {[]step.Observation{onlyOn(1, 2), onlyOn(2, 1)}, step.Outdated, "open"},
 		"stale twice":         {[]step.Observation{moving, step.NotStarted, moving, step.NotStarted}, step.Submitted, "open"},
 		"two brief conflicts": {[]step.Observation{step.TopicMissing, step.NotStarted, step.TopicMissing}, step.Pending, "open"},
 		"unreadable":          {[]step.Observation{step.Unreadable("no"), step.Unreadable("no")}, step.Pending, "unknown"},
@@ -166,7 +172,11 @@ func TestOnlyALastingMismatchFailsATask(t *testing.T) {
 		f := NewFixture(t, "1,2")
 		l := loopOf(f, StepOf(plans.ElectLeaders))
 		for _, found := range c.observations {
+			if found.Stage == step.StageLate {
+				l.tasks[0].SetStatus(step.Submitted)
+			}
 			l.updateStatus(l.tasks[0], found)
+			l.lag.update(l.tasks)
 			f.Advance(session.MetadataGracePeriod)
 		}
 		Expect(t, name, l.tasks[0].Status, c.want)

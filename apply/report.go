@@ -16,6 +16,7 @@ import (
 	"ballast/internal/lists"
 	"ballast/internal/phrase"
 	"ballast/planner/plans"
+	"ballast/state"
 )
 
 // This file turns the progress of the loop into events: which tasks start, end or wait.
@@ -164,11 +165,15 @@ func (w *waitReporter) report(s *session.Session, timeout config.Seconds, tasks 
 	case len(blockers) > 0 && (hasNews || now.Sub(w.reported) >= session.RepeatEvery):
 		w.reported = now
 		longest := slices.Max(lists.Map(blockers, func(b event.Blocker) float64 { return b.Seconds }))
+		limit := float64(timeout)
+		if !slices.ContainsFunc(blockers, func(b event.Blocker) bool { return !b.IsLag() }) {
+			limit = max(state.LagTimeout.Seconds(), longest) // Progress extends this wait.
+		}
 		s.Emit(event.Event{
 			Kind:     event.GateWaiting,
 			Blockers: blockers,
 			Waited:   longest,
-			Timeout:  float64(timeout),
+			Timeout:  limit,
 			Message:  "Waiting: " + phrase.List("%s", blockers),
 		})
 	}

@@ -76,11 +76,11 @@ func withBehavior(t *testing.T, behavior sandbox.Behavior, test func(l *lab)) {
 	})
 }
 
-func TestDroppedThrottlesAreNotWaitedFor(t *testing.T) {
+func TestDroppedThrottlesAreNotWaitedForUntilTheGateTimeout(t *testing.T) {
 	withBehavior(t, sandbox.DropConfigs, func(l *lab) {
 		res := l.expectStopped(l.plan(desiredState(5*mb, pinnedTopic("orders", list(1, 3)))))
-		l.expectMessage("has dropped it")
-		if took := time.Duration(res.Elapsed) * time.Second; took > time.Minute || len(l.submitCounts()) > 0 {
+		l.expectMessage("may have dropped it")
+		if took := time.Duration(res.Elapsed) * time.Second; took > state.LagTimeout+time.Minute || len(l.submitCounts()) > 0 {
 			l.Errorf("it took %s, and submitted %v", took, l.submitCounts())
 		}
 	})

@@ -88,6 +88,7 @@ func newSoak(t *testing.T, seed uint64, behaviors ...sandbox.Behavior) *soak {
 		o.Snapshot.MinISRCapped = new(!o.Before43 || r.IntN(2) == 0)
 		o.MetadataLag = pick(r, 0, 0, 300*time.Millisecond)
 	}, s.topics...)
+	s.delayMetadata(seed)
 	s.inheritMinISR(pick(r, "1", "2", "2", "3"))
 	s.desired = randomDesired(r, s.topics)
 	s.desired.Apply.Throttle.BytesPerSecond = pick[int64](r, 0, 20*mb, 100*mb, 200*mb)
@@ -105,6 +106,22 @@ func newSoak(t *testing.T, seed uint64, behaviors ...sandbox.Behavior) *soak {
 		}
 	}
 	return s
+}
+
+// delayMetadata makes the brokers of some scenarios show every change up to a minute late: either all of them alike,
+// or some of them, each by its own time.
+func (s *soak) delayMetadata(seed uint64) {
+	r := rand.New(rand.NewPCG(seed, 4))
+	draw := func() time.Duration { return time.Duration(1+r.IntN(60)) * time.Second }
+	common := draw()
+	for id := range state.BrokerID(6) {
+		switch seed % 11 {
+		case 1, 3:
+			s.must(s.DelayMetadata(id+1, common))
+		case 4:
+			s.must(s.DelayMetadata(id+1, pick(r, 0, draw())))
+		}
+	}
 }
 
 // playSeed plays the scenario of a seed. Every seventh is on a hosted cluster. Of the others, every
@@ -137,6 +154,7 @@ func playSeed(t *testing.T, seed uint64) {
 // play applies a plan under up to five of the given faults, and sometimes resumes or cancels it. It
 // then heals all faults and checks that apply reaches the declared state.
 func (s *soak) play(faults []fault) {
+	s.letBrokersCatchUp()
 	plan := s.plan(s.desired)
 	for range 1 + s.random.IntN(5) {
 		s.schedule(pick(s.random, faults...))
@@ -176,6 +194,7 @@ func (s *soak) hasLostADisk() bool {
 // later run can still have work, such as electing the leaders of moves that were in flight.
 func (s *soak) converge() {
 	for range 3 {
+		s.letBrokersCatchUp()
 		if s.redeclare != nil {
 			s.redeclare()
 		}

@@ -23,7 +23,8 @@ func (s *soak) expectSameVerdict(res apply.Result) {
 			ofApply = append(ofApply, u.Address)
 		}
 	}
-	s.clock.Advance(time.Second) // The metadata can lag.
+	s.clock.Advance(time.Second)
+	s.letBrokersCatchUp()
 	report := drift.Make("test", s.tryPlan(s.desired), s.Snapshot(), s.desired)
 	for _, item := range report.Durable {
 		switch {

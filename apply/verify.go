@@ -32,7 +32,8 @@ type Verified struct {
 }
 
 // verify compares the plan's request with the cluster, and sets Remainder and Verified. It returns the cluster, or nil
-// if that cannot be read. A broker can answer with old metadata, so it retries after an unexpected difference.
+// if that cannot be read. A broker can answer with old metadata, so it retries after an unexpected difference, and
+// waits while the brokers disagree about that.
 func (res *Result) verify(s *session.Session, awaitAgreement func(context.Context, []string)) *state.Snapshot {
 	plan := res.Plan
 	if len(plan.Steps) == 0 {
@@ -44,7 +45,9 @@ func (res *Result) verify(s *session.Session, awaitAgreement func(context.Contex
 	}
 	expected := lists.Set(lists.Map(plan.Unmet, plans.Unmet.String))
 	isSurprise := func(u plans.Unmet) bool { return u.State != plans.Temporary && !expected[u.String()] }
-	deadline := s.Clock.Now().Add(session.MetadataGracePeriod)
+	began := s.Clock.Now()
+	var lag session.LagReporter
+	wasDisputed := true
 	for wait := session.ShortestWait; ; wait = min(2*wait, 2*time.Second) {
 		live, err := finalMetadata(s, plan, wait > session.ShortestWait)
 		if err == nil {
@@ -58,8 +61,31 @@ func (res *Result) verify(s *session.Session, awaitAgreement func(context.Contex
 			}
 			res.Remainder, res.Verified = append([]plans.Unmet{unread}, plan.Unmet...), Verified{}
 		}
-		if !slices.ContainsFunc(res.Remainder, isSurprise) || !s.Clock.Now().Before(deadline) || s.Sleep(wait) != nil {
+		surprises := lists.Filter(res.Remainder, isSurprise)
+		if len(surprises) == 0 {
 			return live
+		}
+		waited := s.Clock.Now().Sub(began)
+		isDisputed := brokersDisagree(s, plan, surprises)
+		if isDisputed {
+			lag.Report(s, "the same result of the plan")
+			markUnverified(res.Remainder, isSurprise)
+		}
+		// The brokers may have caught up only after they were read, so their agreement must last for two tries.
+		isSettled := !isDisputed && !wasDisputed && waited >= session.MetadataGracePeriod
+		if isSettled || waited >= state.LagTimeout || s.Sleep(wait) != nil {
+			return live
+		}
+		wasDisputed = isDisputed
+	}
+}
+
+// markUnverified turns the unexpected conflicts of a remainder into entries that blame nobody.
+func markUnverified(remainder []plans.Unmet, isSurprise func(plans.Unmet) bool) {
+	for i, u := range remainder {
+		if isSurprise(u) && u.State == plans.Conflict {
+			remainder[i].State = plans.Unverified
+			remainder[i].Reason = "the brokers disagree. According to one of them, " + u.Reason
 		}
 	}
 }

@@ -24,6 +24,7 @@ func (l *lab) beforeVerification(do func()) {
 		o.AwaitAgreement = func(context.Context, []string) {
 			do()
 			l.clock.Advance(time.Second)
+			l.letBrokersCatchUp()
 		}
 	}
 }

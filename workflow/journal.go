@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"ballast/apply/event"
 	"ballast/apply/journal"
 	"ballast/config"
 	"ballast/config/diag"
@@ -41,6 +42,9 @@ func (ws *workspace) openJournal(ctx context.Context, p *plans.Plan) error {
 			Session: ws.Options.LockSession,
 			Advise:  func(err error) error { return ws.adviseOnJournal(ctx, err) },
 			Created: func() { ws.Options.Reporter.Notice(fmt.Sprintf("Created topic %q for the journal.", declared.Topic)) },
+			Late: func(behind []state.BrokerID) {
+				ws.Options.Reporter.Notice("Waiting: " + event.MetadataBlocker(behind, "the journal's topic").Why + ".")
+			},
 		})
 		if ctx.Err() != nil {
 			return diag.Interrupted()

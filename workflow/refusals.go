@@ -50,10 +50,18 @@ func (seen observation) refusalsOf(ctx context.Context, p *plans.Plan) (_ map[st
 	reasons := map[string]error{}
 	for topic, err := range refusals {
 		advice, remedies := refusalAdvice(p.ChangeOf(topic), withoutBrokers[topic] == nil)
+		if errors.Is(err, kerr.TopicAlreadyExists) {
+			advice, remedies = existsUnseen, nil
+		}
 		reasons[topic] = diag.WithRemedies(fmt.Errorf("%s\n%s", phrase.Safe(err.Error()), advice), remedies...)
 	}
 	return reasons, noAnswer
 }
+
+// existsUnseen explains why a plan creates a topic that the controller already has.
+const existsUnseen = "The controller has this topic, but the brokers do not show it. " +
+	"Either they are behind, or ballast may not describe the topic. " +
+	"Try again in a minute, or grant ballast Describe on it."
 
 // valueRefusalsOf is like refusalsOf, but for plain values such as quotas.
 func (seen observation) valueRefusalsOf(ctx context.Context, p *plans.Plan) (map[state.Entity]string, error) {

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"ballast/config/diag"
+	"ballast/internal/phrase"
 	"ballast/state"
 )
 
@@ -43,6 +44,26 @@ const NoBroker state.BrokerID = -1
 
 // PauseGate is the gate of the tasks that `ballast pause` holds back.
 const PauseGate = "pause"
+
+// MetadataGate is the gate of all that waits for brokers to show a write. It has its own limit, state.LagTimeout, in
+// place of gate_timeout.
+const MetadataGate = "metadata"
+
+// MetadataBlocker returns the blocker for writes that some brokers do not show yet. The list of brokers is empty if
+// they are not known. The argument what names the writes.
+func MetadataBlocker(behind []state.BrokerID, what string) *Blocker {
+	const advice = "If this lasts, check the load and the logs of the brokers."
+	switch len(behind) {
+	case 0:
+		return ClusterBlocker(MetadataGate, NoBroker, advice, "brokers do not yet show %s", what)
+	case 1:
+		return ClusterBlocker(MetadataGate, behind[0], advice, "broker %d does not yet show %s", behind[0], what)
+	}
+	return ClusterBlocker(MetadataGate, NoBroker, advice, "%s do not yet show %s", phrase.Brokers(behind), what)
+}
+
+// IsLag reports whether b is at MetadataGate. It can be nil.
+func (b *Blocker) IsLag() bool { return b != nil && b.Gate == MetadataGate }
 
 // Several gates give this advice.
 const (

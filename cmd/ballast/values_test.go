@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"math"
@@ -12,11 +13,14 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"ballast/apply"
+	"ballast/apply/event"
 	"ballast/planner/plans"
 	"ballast/state"
 	"ballast/state/kafka"
 	"ballast/state/sandbox"
 	"ballast/test/wait"
+	"ballast/workflow"
 )
 
 // liveValue returns the value of a quota or a broker default in a snapshot, or "" if it is not set.
@@ -216,7 +220,21 @@ func TestADrainEndsIfAnOperatorRemovesItsCordon(t *testing.T) {
 	b := newBranch(t, topicA+topicB+drain1)
 	// Apply never sees the cordon, as if something had removed it at once.
 	b.box.HideConfig(state.CordonConfig, math.MaxInt32*time.Second, 0)
-	b.ballast(exitDone, "Something has removed the cordon of broker 1", "apply", "-auto-approve")
+	var warnings []string
+	request := workflow.ApplyRequest{Events: func(e event.Event) {
+		if e.Kind == event.Warning {
+			warnings = append(warnings, e.Message)
+		}
+	}}
+	request.Execute = func(ctx context.Context, o apply.Options) (apply.Result, error) {
+		o.Clock = sandbox.NewVirtual(time.Now()) // The run waits two minutes for the cordon.
+		return apply.Run(ctx, o)
+	}
+	applied, err := workflow.Apply(t.Context(), workflow.Options{Dir: b.dir}, request)
+	b.must(err)
+	if applied.Exit != apply.ExitDone || !strings.Contains(strings.Join(warnings, "\n"), "Broker 1 does not show its cordon") {
+		t.Errorf("got exit %d and the warnings %q, want exit 0 and a warning about the cordon", applied.Exit, warnings)
+	}
 	b.checkText(b.box.Snapshot().Loads()[1].Replicas, "0")
 	b.must(b.box.ForeignConfig(state.ConfigResource{Type: state.BrokerResource, Name: "1"}, state.CordonConfig, nil))
 	b.ballast(exitDone, "No drift, 1 temporary difference", "drift")

@@ -82,6 +82,8 @@ type LogOptions struct {
 	Advise func(error) error
 	// Created is called when Lock has created the topic. It can be nil.
 	Created func()
+	// Late is called every 30 seconds while Lock waits for brokers to show the new topic. It can be nil.
+	Late func(behind []state.BrokerID)
 }
 
 // defaultSession is the default of LogOptions.Session.

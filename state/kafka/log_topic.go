@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"golang.org/x/sync/errgroup"
@@ -164,7 +165,49 @@ func (l *Log) createTopic(ctx context.Context, replicas []state.BrokerID) (err e
 	if err != nil && !errors.Is(err, kerr.TopicAlreadyExists) {
 		return fmt.Errorf("creating the journal's topic %q: %w", l.opts.Topic, err)
 	}
+	return l.awaitTopic(ctx)
+}
+
+// awaitTopic waits until all brokers that answer show the new topic, because any of them can be asked for it. After
+// state.LagTimeout it goes on regardless, and the first read shows whether the topic can be used.
+func (l *Log) awaitTopic(ctx context.Context) error {
+	const firstReport, reportEvery = 3 * time.Second, 30 * time.Second
+	began := time.Now()
+	nextReport := firstReport
+	for pause := 20 * time.Millisecond; time.Since(began) < state.LagTimeout; pause = min(2*pause, time.Second) {
+		behind := l.client.brokersWithout(ctx, l.opts.Topic)
+		if len(behind) == 0 {
+			break
+		}
+		if time.Since(began) >= nextReport && l.opts.Late != nil {
+			nextReport += reportEvery
+			l.opts.Late(behind)
+		}
+		if err := sleep(ctx, pause); err != nil {
+			return err
+		}
+	}
 	return nil
+}
+
+// brokersWithout returns the live brokers that answer that a topic does not exist.
+func (c *Client) brokersWithout(ctx context.Context, topic string) []state.BrokerID {
+	ctx, cancel := context.WithTimeout(ctx, time.Second) // A broker that hangs must not delay the lock.
+	defer cancel()
+	live := c.brokers.alive()
+	lacks := make([]bool, len(live))
+	inParallel(len(live), func(i int) {
+		s, err := c.topicsFrom(ctx, live[i].ID, []string{topic})
+		lacks[i] = err == nil && len(s.Topics)+len(s.Unread) == 0
+	})
+	var behind []state.BrokerID
+	for i, b := range live {
+		if lacks[i] {
+			behind = append(behind, b.ID)
+		}
+	}
+	slices.Sort(behind)
+	return behind
 }
 
 // checkConfigs returns an error unless the topic keeps its records and accepts new ones.

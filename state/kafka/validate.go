@@ -2,6 +2,7 @@ package kafka
 
 import (
 	"context"
+	"errors"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
@@ -26,7 +27,7 @@ type Trial struct {
 
 // Refusals asks the brokers whether they would accept the given changes, without making them
 // (validate_only). It returns Kafka's error for each topic whose change is invalid or against the
-// cluster's policy.
+// cluster's policy, and for each new topic that the controller already has.
 //
 // A topic that is missing from the result is not proven valid, because validation needs the same
 // rights as the change itself. The second result is set if a request got no answer within the
@@ -36,7 +37,7 @@ func (c *Client) Refusals(ctx context.Context, trial Trial) (refusals map[string
 	defer cancel()
 	refusals = map[string]error{}
 	addIfRefused := func(topic string, err error) {
-		if isRefusal(err) {
+		if isRefusal(err) || errors.Is(err, kerr.TopicAlreadyExists) {
 			refusals[topic] = err
 		}
 		if isUnanswered(err) && noAnswer == nil {

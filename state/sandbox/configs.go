@@ -186,6 +186,8 @@ func (c *call) alter(r *kmsg.IncrementalAlterConfigsRequestResource, validateOnl
 		}
 		if !c.drops(change.Name) {
 			next[change.Name] = value
+		} else if !validateOnly {
+			c.lastFault = c.now // The answer claims a change that never shows.
 		}
 	}
 	if t != nil {

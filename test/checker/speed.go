@@ -26,6 +26,8 @@ const (
 	estimateMargin = time.Minute
 	// harmlessDelay is the highest write delay of a network link that does not excuse a slow run.
 	harmlessDelay = 50 * time.Millisecond
+	// harmlessLag is the highest lag of metadata that does not excuse a slow run.
+	harmlessLag = 2 * time.Second
 )
 
 // replica is a partition on a broker.
@@ -57,7 +59,7 @@ func (c *Checker) checkBystanders(v sandbox.View, began time.Time, followers []s
 			since = began
 		}
 		c.throttledSince[key] = since
-		if held := v.Now().Sub(since); held > listTime {
+		if held := v.Now().Sub(since); held > listTime+v.MetadataLag() {
 			return fmt.Errorf("%s is not moving, but its replica on broker %d has been throttled for %s",
 				f.TopicPartition, f.Broker, held)
 		}
@@ -109,6 +111,7 @@ func (r *Run) checkEstimate(v sandbox.View, followers []sandbox.Follower) error 
 		v.LinkDelay() > harmlessDelay ||
 		v.Hindered() ||
 		slices.ContainsFunc(followers, isObstacle)
+	r.slowed = r.slowed || v.MetadataLag() > harmlessLag
 	estimate := time.Duration(r.plan.Estimate.Seconds) * time.Second
 	took := v.Now().Sub(r.approved)
 	isOverdue := took.Seconds() > estimateFactor*estimate.Seconds()+estimateMargin.Seconds()

@@ -56,16 +56,17 @@ func Done(c journal.Cursor) journal.Cursor {
 
 // Reopen takes the result of Done, and reopens the changes that failed the final check. The argument planned has the
 // open changes from before the run. A change that somebody has reverted becomes a conflict, so no job repeats it.
+// One that could not be verified stays pending, and the next job compares it with the cluster again.
 func Reopen(c journal.Cursor, planned []journal.OpenChange, remainder []plans.Unmet) journal.Cursor {
-	undone := lists.Filter(remainder, func(u plans.Unmet) bool {
-		return u.State == plans.Conflict || u.State == plans.Unverified
-	})
+	undone := lists.Filter(remainder, func(u plans.Unmet) bool { return u.State == plans.Conflict })
+	unverified := lists.Filter(remainder, func(u plans.Unmet) bool { return u.State == plans.Unverified })
 	stillWaiting := lists.Filter(remainder, func(u plans.Unmet) bool { return u.State == plans.Waiting })
 	for _, key := range planned {
 		if !key.Started || key.Key == plans.BalanceKey {
 			continue
 		}
 		reverted := slices.IndexFunc(undone, func(u plans.Unmet) bool { return asksFor(key.Key, u) })
+		unseen := slices.IndexFunc(unverified, func(u plans.Unmet) bool { return asksFor(key.Key, u) })
 		waiting := slices.IndexFunc(stillWaiting, func(u plans.Unmet) bool { return u.Key == key.Key })
 		switch {
 		case reverted >= 0 && key.Field == plans.FieldDead: // A replica on a dead broker or disk is never intended.
@@ -73,6 +74,8 @@ func Reopen(c journal.Cursor, planned []journal.OpenChange, remainder []plans.Un
 		case reverted >= 0:
 			key = hold(key, journal.CauseConflict, undone[reverted].Reason)
 			c.Stale = true
+		case unseen >= 0:
+			key = leftPending(key, unverified[unseen].Reason)
 		case waiting >= 0 && !key.Partial: // A draining broker has received new replicas.
 			key = leftPending(key, stillWaiting[waiting].Reason)
 		default:

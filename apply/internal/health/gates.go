@@ -85,6 +85,9 @@ var CancelOwnMoves = diag.Remedy{Purpose: "Wait, or cancel ballast's moves", Com
 // RunningMove returns the blocker of a task that waits until the move of its partition has ended.
 func (h *Health) RunningMove(tp state.TopicPartition) *event.Blocker {
 	p := h.session.View.Partition(tp)
+	if h.session.View.Ending[tp] {
+		return event.MetadataBlocker(nil, "the end of the move of "+tp.String())
+	}
 	if h.session.OwnsMove(tp) {
 		return event.PartitionBlocker("own_move", tp, event.NoBroker, "",
 			"ballast is still moving it to %v", p.Target()).With(CancelOwnMoves).UntilMoved()

@@ -106,22 +106,20 @@ func (k *ChangeACLs) Read(tasks []*step.Task) error {
 	return cmp.Or(readers.Wait(), k.session.StopReason())
 }
 
-// Check completes a task once all answering brokers show it. If some brokers show it and others lag for
-// too long, the task keeps waiting for them instead of sending its request again.
+// Check completes a task once all answering brokers show it.
 func (k *ChangeACLs) Check(t *step.Task) step.Observation {
-	answers := lists.Filter(k.shown, func(b brokerACLs) bool { return b.err == nil })
-	behind := lists.Filter(answers, func(b brokerACLs) bool { return !k.isDone(t.Step, b.acls) })
+	answering := lists.Filter(k.shown, func(b brokerACLs) bool { return b.err == nil })
 	switch {
 	case t.Blocked():
 		return step.NotStarted
-	case len(answers) == 0:
+	case len(answering) == 0:
 		return step.Unreadable("no broker returns its ACLs")
-	case len(behind) == 0:
-		return step.Completed
-	case t.Status == step.Submitted && len(behind) < len(answers) && t.MismatchLasts(k.session.View.At):
-		return step.Unreadable("broker %d does not show the changed ACLs", behind[0].broker)
 	}
-	return step.NotStarted
+	var answers step.Answers
+	for _, b := range answering {
+		answers.Add(b.broker, k.isDone(t.Step, b.acls))
+	}
+	return answers.Observation(t)
 }
 
 // isDone reports whether a broker has all ACLs that a step grants, or none that it revokes. The broker's

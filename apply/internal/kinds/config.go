@@ -2,6 +2,7 @@ package kinds
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"strings"
 
@@ -38,10 +39,9 @@ func NewSetConfig(s *session.Session, job *step.Job, h *health.Health, temp *set
 
 func (*SetConfig) Info() step.Info {
 	return step.Info{
-		Kind:        plans.SetConfig,
-		Noun:        "configs of",
-		Done:        "Changed configs of",
-		WhyReverted: "somebody has changed its configs back",
+		Kind: plans.SetConfig,
+		Noun: "configs of",
+		Done: "Changed configs of",
 	}
 }
 
@@ -92,22 +92,28 @@ func showOverride(key plans.Key, own, planned *string) string {
 	return key.ShowApart(plans.SetOrAbsent(own), plans.SetOrAbsent(planned))[0]
 }
 
-func configsUnknown(topic string) step.Observation {
-	return step.Unreadable("the brokers do not show the same configs of topic %q", topic)
+// configsUnknown returns the observation for a task whose config no broker shows, or on which brokers disagree.
+func configsUnknown(t *step.Task, shown session.Reading) step.Observation {
+	if t.Status == step.Submitted && t.Reply != step.Unconfirmed && len(shown.Brokers) > 0 {
+		return step.Late
+	}
+	return step.Unreadable("the brokers do not show the same configs of topic %q", t.Topic)
 }
 
-// droppedConfig returns the observation for a config change that the cluster has accepted, but does not
-// show. The argument own is the topic's override, or nil.
-func droppedConfig(c plans.StepConfig, own *string) step.Observation {
+func describeChange(c plans.StepConfig) string {
 	if c.After == nil {
-		return step.Altered("the cluster accepted the removal of %s, but it is still %s. "+
-			"Either somebody has set it again, or the cluster enforces it. If the cluster does, add it to ignore_config",
-			c.Name, state.QuoteValue(own))
+		return "the removal of " + c.Name
 	}
-	return step.Altered("the cluster accepted %s = %q, but it is %s. "+
-		"Either somebody has changed it, or the cluster ignores it. "+
-		"If the cluster does, remove it from the declaration",
-		c.Name, *c.After, state.QuoteValue(own))
+	return fmt.Sprintf("%s = %q", c.Name, *c.After)
+}
+
+// adviceIfIgnored ends a sentence about why a config change has no effect. Some hosted clusters accept a change, and
+// ignore it.
+func adviceIfIgnored(c plans.StepConfig) string {
+	if c.After == nil {
+		return "or the cluster enforces it. If the cluster does, add it to ignore_config"
+	}
+	return "or the cluster ignores it. If the cluster does, remove it from the declaration"
 }
 
 // wasRead reports whether this round has read the configs of a task.
@@ -134,10 +140,11 @@ func (k *SetConfig) Check(t *step.Task) step.Observation {
 		}
 		switch {
 		case !shown.Known, shown.Deleted:
-			return configsUnknown(t.Topic)
+			return configsUnknown(t, shown)
 		case has(c.After):
 		case has(c.Before) && t.Reply == step.CarriedOut:
-			result = droppedConfig(c, shown.Own)
+			result = step.LateOr("%s is still %s. The brokers may be behind, %s",
+				c.Name, state.QuoteValue(shown.Own), adviceIfIgnored(c))
 		case has(c.Before):
 			result = step.NotStarted
 		default:

@@ -35,10 +35,9 @@ const allLogDirs = "*"
 
 func (*Cordon) Info() step.Info {
 	return step.Info{
-		Kind:        plans.Cordon,
-		Noun:        "cordon of",
-		Done:        "Cordoned",
-		WhyReverted: "somebody has changed its cordon back",
+		Kind: plans.Cordon,
+		Noun: "cordon of",
+		Done: "Cordoned",
 	}
 }
 
@@ -107,24 +106,25 @@ func (k *Cordon) Read(tasks []*step.Task) (err error) {
 	return err
 }
 
-// Check compares the broker's config with the result of k.value. If something removes an accepted cordon
-// again, the task still completes with a warning, because a drain works without its cordon.
+// Check compares the broker's config with the result of k.value. If the broker never shows an accepted cordon, the
+// task still completes with a warning, because a drain works without its cordon.
 func (k *Cordon) Check(t *step.Task) step.Observation {
 	shown := k.shown[cordonKey(t)]
 	value, known := k.value(t)
 	isAsPlanned := state.SameOverride(shown.Own, value)
+	isOverdue := !t.MismatchSince.IsZero() && k.session.View.At.Sub(t.MismatchSince) >= state.LagTimeout
 	switch {
 	case !shown.Known:
 		return step.Unreadable("%s cannot be read", cordonKey(t))
 	case !known:
 		return step.Conflict("%s is %q, and the journal does not say which of these a drain has added. "+
 			"Remove those with kafka-configs", state.CordonConfig, *shown.Own)
-	case !isAsPlanned && *t.Step.Cordon && t.Reply != step.Unconfirmed && t.MismatchLasts(k.session.View.At):
-		k.session.Warn("Something has removed the cordon of broker %d, as Strimzi's operator does. "+
-			"The drain does not need it, but new topics can get replicas there. "+
-			"Plan again before you stop the broker", *t.Step.Broker)
+	case !isAsPlanned && *t.Step.Cordon && t.Reply != step.Unconfirmed && isOverdue:
+		k.session.Warn("Broker %d does not show its cordon. Some operators remove cordons, such as Strimzi's. "+
+			"The drain does not need it, but new topics can get replicas there. Plan again before you stop the broker",
+			*t.Step.Broker)
 	case !isAsPlanned:
-		return step.NotStarted
+		return step.Observation{Stage: step.StageNotStarted, Answers: &step.Answers{Behind: shown.Brokers}}
 	case shown.Own == nil && shown.Effective.Value != "" && len(k.uncordoned(t, shown.Effective.Value)) == 0:
 		return step.Conflict("its server.properties has %s. Remove it there", state.CordonConfig)
 	}

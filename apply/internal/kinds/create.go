@@ -23,8 +23,7 @@ import (
 
 // CreateTopic is the kind of step that creates a topic, with its replicas and configs.
 type CreateTopic struct {
-	step.Basic
-	session  *session.Session
+	newPartitions
 	health   *health.Health
 	disks    *disks.Disks
 	settings *settings.Settings
@@ -34,7 +33,7 @@ type CreateTopic struct {
 
 // NewCreateTopic returns the kind for one run.
 func NewCreateTopic(s *session.Session, h *health.Health, d *disks.Disks, temp *settings.Settings) *CreateTopic {
-	return &CreateTopic{session: s, health: h, disks: d, settings: temp}
+	return &CreateTopic{newPartitions: newPartitions{session: s}, health: h, disks: d, settings: temp}
 }
 
 func (*CreateTopic) Info() step.Info {
@@ -73,13 +72,14 @@ func (k *CreateTopic) Check(t *step.Task) step.Observation {
 	for _, c := range t.Step.Config {
 		shown := k.shown[temporary.TopicKey(t.Topic, c.Name)]
 		if !shown.Known || shown.Deleted {
-			return configsUnknown(t.Topic)
+			return configsUnknown(t, shown)
 		}
 		key := plans.ConfigKey(t.Topic, c.Name)
 		switch {
 		case sameOverride(key, shown.Own, c.After):
 		case t.Reply == step.CarriedOut:
-			return droppedConfig(c, shown.Own)
+			return step.Altered("the cluster accepted %s, but it is %s. Either somebody has changed it, %s",
+				describeChange(c), state.QuoteValue(shown.Own), adviceIfIgnored(c))
 		default:
 			return step.Conflict("it already exists, but %s is %s", c.Name, showOverride(key, shown.Own, c.After))
 		}
@@ -91,10 +91,11 @@ func (k *CreateTopic) Gate(t *step.Task) *event.Blocker {
 	return k.health.NewPartitionsGate(t.Step.Moves)
 }
 
-// Admit chooses the log dirs of the new replicas. It also makes the journal forget any temporarily lowered
-// min ISR of a deleted topic with the same name. Restoring that value would overwrite the new topic's
-// declared one.
+// Admit starts the next batch, and chooses the log dirs of its replicas. It also makes the journal forget any
+// temporarily lowered min ISR of a deleted topic with the same name. Restoring that value would overwrite the new
+// topic's declared one.
 func (k *CreateTopic) Admit(ready []*step.Task) ([]*step.Task, error) {
+	ready = k.nextBatch(ready)
 	holds := lists.Map(ready, func(t *step.Task) temporary.Key { return temporary.MinISRKey(t.Topic) })
 	if err := k.settings.Forget(holds); err != nil {
 		return nil, err

@@ -31,11 +31,10 @@ func NewDeleteTopic(s *session.Session, job *step.Job) *DeleteTopic {
 
 func (*DeleteTopic) Info() step.Info {
 	return step.Info{
-		Kind:        plans.DeleteTopic,
-		Noun:        "deletion of",
-		Done:        "Deleted",
-		WhyReverted: "it was deleted, but exists again",
-		AlreadyErr:  kerr.UnknownTopicOrPartition,
+		Kind:       plans.DeleteTopic,
+		Noun:       "deletion of",
+		Done:       "Deleted",
+		AlreadyErr: kerr.UnknownTopicOrPartition,
 	}
 }
 

@@ -39,15 +39,14 @@ func NewDemote(s *session.Session, job *step.Job, h *health.Health, leaders *ste
 
 func (*Demote) Info() step.Info {
 	return step.Info{
-		Kind:        plans.Demote,
-		APIs:        []state.API{state.AlterReassignmentsAPI, state.ElectLeadersAPI},
-		Noun:        "leader change of",
-		Done:        "Moved the leader of",
-		DoneEvent:   event.Elected,
-		WhyReverted: "its new leader was elected, but does not lead",
-		AlreadyErr:  kerr.ElectionNotNeeded,
-		RetryErr:    kerr.PreferredLeaderNotAvailable,
-		FailsAlone:  true,
+		Kind:       plans.Demote,
+		APIs:       []state.API{state.AlterReassignmentsAPI, state.ElectLeadersAPI},
+		Noun:       "leader change of",
+		Done:       "Moved the leader of",
+		DoneEvent:  event.Elected,
+		AlreadyErr: kerr.ElectionNotNeeded,
+		RetryErr:   kerr.PreferredLeaderNotAvailable,
+		FailsAlone: true,
 	}
 }
 
@@ -105,6 +104,9 @@ func (k *Demote) Gate(t *step.Task) *event.Blocker {
 
 // isHandover reports whether a task changes the leader only to shorten the run. See plans.Assignment.Handover.
 func (k *Demote) isHandover(t *step.Task) bool { return k.job.Assignment(t.Partition()).Handover }
+
+// IsUrgent implements step.Urgent. The broker that is behind is often the one to demote.
+func (k *Demote) IsUrgent(t *step.Task) bool { return !k.isHandover(t) }
 
 // handoverGate waits for a healthy cluster, since a handover is not urgent. Once a handover is postponed, its gate
 // stays closed, because the partition's move and the cordon go ahead without it. The move then completes the task.

@@ -32,15 +32,14 @@ func NewElectLeaders(s *session.Session, h *health.Health, leaders *step.LeaderB
 
 func (*ElectLeaders) Info() step.Info {
 	return step.Info{
-		Kind:        plans.ElectLeaders,
-		APIs:        []state.API{state.ElectLeadersAPI},
-		Noun:        "election of a leader of",
-		Done:        "Elected the preferred leader of",
-		DoneEvent:   event.Elected,
-		WhyReverted: "its preferred leader was elected, but does not lead",
-		AlreadyErr:  kerr.ElectionNotNeeded,
-		RetryErr:    kerr.PreferredLeaderNotAvailable,
-		FailsAlone:  true,
+		Kind:       plans.ElectLeaders,
+		APIs:       []state.API{state.ElectLeadersAPI},
+		Noun:       "election of a leader of",
+		Done:       "Elected the preferred leader of",
+		DoneEvent:  event.Elected,
+		AlreadyErr: kerr.ElectionNotNeeded,
+		RetryErr:   kerr.PreferredLeaderNotAvailable,
+		FailsAlone: true,
 	}
 }
 

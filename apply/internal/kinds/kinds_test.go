@@ -164,7 +164,7 @@ func TestNewPartitionsWaitOnlyWhileThatCanHelp(t *testing.T) {
 	growth.WaitFor(k.Gate(growth), f.View.At)
 	Expect(t, "metadata can lag", GateOf(k.Gate(growth)), "topic_still")
 	ExpectText(t, "reason", k.Gate(growth), "orders-0: it has 1 replica")
-	f.Advance(session.MetadataGracePeriod)
+	f.Advance(state.LagTimeout)
 	Expect(t, "later", GateOf(k.Gate(growth)), "topic_still, lasting")
 	f.SetPartitions("1,2 adding=2")
 	f.Recorded.Moves[Orders0] = plans.Move{}
@@ -203,11 +203,9 @@ func TestOneBrokerThatLagsDoesNotFailAGrant(t *testing.T) {
 	grant.Turn = step.Next
 	grant.Status = step.Submitted
 	k.shown = []brokerACLs{{acls: acls}, {}}
-	Expect(t, "at first", k.Check(grant), step.NotStarted)
-	f.Advance(session.MetadataGracePeriod)
-	Expect(t, "later", k.Check(grant).Stage, step.StageUnknown)
+	Expect(t, "one broker shows it", k.Check(grant).Stage, step.StageLate)
 	k.shown = []brokerACLs{{}, {}}
-	Expect(t, "no broker shows it", k.Check(grant), step.NotStarted)
+	Expect(t, "no broker shows it", k.Check(grant).Stage, step.StageNotStarted)
 }
 
 func TestADrainGoesOnWithoutACordonThatSomethingKeepsRemoving(t *testing.T) {
@@ -216,7 +214,7 @@ func TestADrainGoesOnWithoutACordonThatSomethingKeepsRemoving(t *testing.T) {
 		atFirst, later               step.Stage
 		warning                      string
 	}{
-		"it is removed":          {true, true, false, step.StageNotStarted, step.StageCompleted, "has removed the cordon"},
+		"it is removed":          {true, true, false, step.StageNotStarted, step.StageCompleted, "does not show its cordon"},
 		"it stays":               {true, true, true, step.StageCompleted, step.StageCompleted, ""},
 		"it was not accepted":    {true, false, false, step.StageNotStarted, step.StageNotStarted, ""},
 		"an uncordon is ignored": {false, true, true, step.StageNotStarted, step.StageNotStarted, ""},
@@ -232,7 +230,8 @@ func TestADrainGoesOnWithoutACordonThatSomethingKeepsRemoving(t *testing.T) {
 		}
 		f.Must(k.Read([]*step.Task{task}))
 		Expect(t, name, k.Check(task).Stage, c.atFirst)
-		f.Advance(session.MetadataGracePeriod)
+		task.MismatchSince = f.View.At
+		f.Advance(state.LagTimeout)
 		Expect(t, name+", later", k.Check(task).Stage, c.later)
 		ExpectText(t, name, f.Said(event.Warning), c.warning)
 	}

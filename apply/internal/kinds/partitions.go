@@ -18,15 +18,14 @@ import (
 
 // AddPartitions is the kind of step that adds partitions to an existing topic.
 type AddPartitions struct {
-	step.Basic
-	session *session.Session
-	health  *health.Health
-	disks   *disks.Disks
+	newPartitions
+	health *health.Health
+	disks  *disks.Disks
 }
 
 // NewAddPartitions returns the kind for one run.
 func NewAddPartitions(s *session.Session, h *health.Health, d *disks.Disks) *AddPartitions {
-	return &AddPartitions{session: s, health: h, disks: d}
+	return &AddPartitions{newPartitions: newPartitions{session: s}, health: h, disks: d}
 }
 
 func (*AddPartitions) Info() step.Info {
@@ -34,7 +33,7 @@ func (*AddPartitions) Info() step.Info {
 		Kind:        plans.AddPartitions,
 		Noun:        "new partitions of",
 		Done:        "Added partitions to",
-		WhyReverted: "Kafka accepted its new partitions, but does not show them",
+		WhyReverted: "its new partitions no longer exist",
 		AlreadyErr:  kerr.InvalidPartitions,
 	}
 }
@@ -78,7 +77,7 @@ func (k *AddPartitions) Gate(t *step.Task) *event.Blocker {
 			continue
 		}
 		tp := state.TopicPartition{Topic: t.Topic, Partition: p.ID}
-		if _, ours := k.session.Recorded.Moves[tp]; !ours {
+		if _, ours := k.session.Recorded.Moves[tp]; !ours || k.session.View.Ending[tp] {
 			return k.health.RunningMove(tp)
 		}
 		return event.PartitionBlocker("topic_still", tp, event.NoBroker, "",
@@ -87,7 +86,7 @@ func (k *AddPartitions) Gate(t *step.Task) *event.Blocker {
 	has := len(topic.Partitions[0].Replicas)
 	if planned := len(t.Step.Moves[0].After); has != planned {
 		first := state.TopicPartition{Topic: t.Topic}
-		isLasting := t.Blocker != nil && k.session.View.At.Sub(t.BlockedSince) >= session.MetadataGracePeriod
+		isLasting := t.Blocker != nil && k.session.View.At.Sub(t.BlockedSince) >= state.LagTimeout
 		return event.PartitionBlocker("topic_still", first, event.NoBroker, "Check why it was not moved.",
 			"it has %s, and Kafka gives new partitions the same number, not %d", phrase.Count(has, "replica"), planned).
 			LastingIf(isLasting)
@@ -95,8 +94,9 @@ func (k *AddPartitions) Gate(t *step.Task) *event.Blocker {
 	return k.health.NewPartitionsGate(t.Step.Moves)
 }
 
-// Admit chooses the log dirs of the new replicas, and starts all tasks.
+// Admit chooses the log dirs of the new replicas, and starts the next batch.
 func (k *AddPartitions) Admit(ready []*step.Task) ([]*step.Task, error) {
+	ready = k.nextBatch(ready)
 	return ready, k.disks.AssignNewPartitions(ready)
 }
 

@@ -49,11 +49,10 @@ func NewSetValues(s *session.Session, job *step.Job, h *health.Health) *SetValue
 
 func (*SetValues) Info() step.Info {
 	return step.Info{
-		Kind: plans.SetValues,
-		Noun: "change of",
-		Done: "Changed",
-		WhyReverted: "the cluster has accepted its values, but does not show them. " +
-			"Somebody has changed them back, or the brokers do not know them",
+		Kind:        plans.SetValues,
+		Noun:        "change of",
+		Done:        "Changed",
+		WhyReverted: "somebody has changed its values back",
 	}
 }
 
@@ -164,8 +163,7 @@ func (k *SetValues) readFromAll(kind *state.ValueKind) []brokerValues {
 	return lists.Filter(answers, func(b brokerValues) bool { return b.entities != nil })
 }
 
-// Check completes a task once all answering brokers show it. If some brokers show it and others lag for
-// too long, the task keeps waiting for them instead of sending its request again.
+// Check completes a task once all answering brokers show it.
 func (k *SetValues) Check(t *step.Task) step.Observation {
 	c := k.change(t.Step)
 	answers, wasRead := k.shown[c.Kind()]
@@ -180,13 +178,11 @@ func (k *SetValues) Check(t *step.Task) step.Observation {
 			return step.Conflict("%s", conflict)
 		}
 	}
-	switch {
-	case len(behind) == 0:
-		return step.Completed
-	case t.Status == step.Submitted && len(behind) < len(answers) && t.MismatchLasts(k.session.View.At):
-		return step.Unreadable("broker %d does not show the changed %s", behind[0].broker, c.Kind().Noun)
+	var shown step.Answers
+	for _, b := range answers {
+		shown.Add(b.broker, !slices.ContainsFunc(behind, func(late brokerValues) bool { return late.broker == b.broker }))
 	}
-	return step.NotStarted
+	return shown.Observation(t)
 }
 
 // Gate blocks a change of the default min.insync.replicas that would stop producers. Other values have no

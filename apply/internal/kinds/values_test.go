@@ -70,7 +70,7 @@ func TestTheStageOfAPlainValue(t *testing.T) {
 	}{
 		"no broker shows it":      {[]string{oneWeek, oneWeek}, false, step.StageNotStarted, step.StageNotStarted},
 		"all that answer show it": {[]string{oneDay, oneDay}, false, step.StageCompleted, step.StageCompleted},
-		"one broker lags":         {[]string{oneDay, oneWeek}, false, step.StageNotStarted, step.StageUnknown},
+		"one broker lags":         {[]string{oneDay, oneWeek}, false, step.StageLate, step.StageLate},
 		"a third value":           {[]string{oneDay, "1000"}, false, step.StageConflict, step.StageConflict},
 		"no answer":               {nil, false, step.StageUnknown, step.StageUnknown},
 		"before its turn":         {[]string{oneDay, oneDay}, true, step.StageNotStarted, step.StageNotStarted},
@@ -147,10 +147,9 @@ func TestOnlyADefaultMinISRThatWouldStopProducersWaits(t *testing.T) {
 func TestARunNamesTheBrokerThatLacksAValue(t *testing.T) {
 	f := NewFixture(t, "1")
 	k, change := lowerRetention(f, &withDefaults{shown: []string{oneDay, oneWeek, oneDay}})
-	change.Status, change.MismatchSince = step.Submitted, f.View.At
-	f.Advance(session.MetadataGracePeriod)
+	change.Status = step.Submitted
 	f.Must(k.Read([]*step.Task{change}))
-	ExpectText(t, "reason", k.Check(change).Why, "broker 2 does not show")
+	ExpectText(t, "behind", k.Check(change).Answers.Behind, "[2]")
 }
 
 func TestEachBrokerIsAskedOnceForTheValuesThatAreDue(t *testing.T) {

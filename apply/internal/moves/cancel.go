@@ -31,10 +31,11 @@ const cancelPoll = 200 * time.Millisecond
 // counts as cancelled, and Cancel warns that its order has changed.
 func Cancel(s *session.Session, moves []plans.Move) (cancelled []plans.Move, refused []step.Left, err error) {
 	c := cancellation{
-		session: s,
-		pending: moves,
-		sentAt:  map[cancelRequest]time.Time{},
-		showsBy: map[state.TopicPartition]time.Time{},
+		session:    s,
+		pending:    moves,
+		sentAt:     map[cancelRequest]time.Time{},
+		showsBy:    map[state.TopicPartition]time.Time{},
+		misordered: map[state.TopicPartition]bool{},
 	}
 	if err := c.runRounds(); err != nil || len(c.cancelled) == 0 {
 		return c.cancelled, c.refused, err
@@ -65,6 +66,9 @@ type cancellation struct {
 	// showsBy has a deadline for each partition. If Kafka has carried out the last request, the metadata
 	// must show it by then.
 	showsBy map[state.TopicPartition]time.Time
+	// misordered marks the partitions whose replicas Kafka's cancel has left in another order than before. A broker
+	// that has not even learned of the move still shows the old order.
+	misordered map[state.TopicPartition]bool
 }
 
 type cancelRequest struct {
@@ -76,6 +80,7 @@ type cancelRequest struct {
 // CancelTimeout has passed.
 func (c *cancellation) runRounds() error {
 	began := c.session.Clock.Now()
+	var lag session.LagReporter
 	for len(c.pending) > 0 {
 		if err := ObserveMoves(c.session); err != nil {
 			return err
@@ -93,6 +98,9 @@ func (c *cancellation) runRounds() error {
 		if len(c.pending) == 0 {
 			break
 		}
+		if len(c.showsBy) > 0 {
+			lag.Report(c.session, "the cancel of "+phrase.List("%s", lists.Map(c.pending, plans.Move.Key)))
+		}
 		if err := c.session.Sleep(cancelPoll); err != nil {
 			return err
 		}
@@ -106,7 +114,11 @@ func (c *cancellation) update() map[cancelStage][]plans.Move {
 	due := map[cancelStage][]plans.Move{}
 	var pending []plans.Move
 	for _, m := range c.pending {
-		switch stage := stageOfCancel(c.session.View, m); stage {
+		stage := stageOfCancel(c.session.View, m)
+		if c.misordered[m.Key()] && (stage == undone || c.session.View.Ending[m.Key()]) {
+			stage = sendReorder
+		}
+		switch stage {
 		case undone:
 			c.cancelled = append(c.cancelled, m)
 		case wouldLoseData:
@@ -159,6 +171,9 @@ func (c *cancellation) send(stage cancelStage, moves []plans.Move) error {
 		switch answer := errs[i]; {
 		case session.OutcomeOf(answer) != session.Rejected:
 			c.showsBy[m.Key()] = c.session.Clock.Now().Add(settings.ResendAfter(answer))
+			if answer == nil {
+				c.misordered[m.Key()] = stage == sendCancel && changesOrder(c.session.View.Partition(m.Key()), m)
+			}
 		case errors.Is(answer, kerr.NoReassignmentInProgress), errors.Is(answer, kerr.UnknownTopicOrPartition):
 			// The move is over. The next round shows how it ended.
 		case stage == sendReorder && state.IsCordonRefusal(answer):
@@ -171,6 +186,12 @@ func (c *cancellation) send(stage cancelStage, moves []plans.Move) error {
 		}
 	}
 	return nil
+}
+
+// changesOrder reports whether Kafka's cancel of a running move restores its old replicas in another order.
+func changesOrder(p *state.Partition, m plans.Move) bool {
+	left := state.Without(p.Replicas, p.Adding)
+	return state.SameSet(left, m.Before) && !slices.Equal(left, m.Before)
 }
 
 func (c *cancellation) forget(m plans.Move) {
@@ -201,7 +222,7 @@ func stageOfCancel(v *session.View, m plans.Move) cancelStage {
 	switch {
 	case p == nil:
 		return tooLate
-	case v.Unconfirmed[m.Topic]:
+	case v.Unconfirmed[m.Topic], v.Ending[m.Key()]:
 		return waitForEnd
 	case p.InFlight() && len(v.Online(p, m.Before)) == 0:
 		return wouldLoseData
@@ -218,7 +239,7 @@ func stageOfCancel(v *session.View, m plans.Move) cancelStage {
 }
 
 // CancelTimeout is how long to wait for a cancel to become visible.
-const CancelTimeout = 2 * time.Minute
+const CancelTimeout = state.LagTimeout
 
 // ObserveMoves refreshes the session's view, and retries until the view has the moves in progress. If
 // ballast lacks the right to list them and the journal has no moves, a view without the list is good

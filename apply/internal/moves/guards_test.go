@@ -131,7 +131,7 @@ func TestTheStageOfAMove(t *testing.T) {
 		"1,2,3 isr=1,2":          {step.StageCompleted, step.StageInProgress},
 		"1,2,3":                  {step.StageCompleted, step.StageCompleted},
 		"1,2,4 isr=1,2 adding=4": {step.StageNotStarted, step.StageConflict},
-		"1,4":                    {step.StageConflict, step.StageConflict},
+		"1,4":                    {step.StageConflict, step.StageNotStarted},
 	} {
 		f := NewFixture(t, live)
 		k, m := planMove(f, "1,2", "1,2,3")

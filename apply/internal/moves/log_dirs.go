@@ -101,6 +101,8 @@ func (*MoveLogDir) Info() step.Info {
 		Done:        "Changed the log dir of",
 		WhyReverted: "somebody has cancelled its move to another log dir",
 		FailsAlone:  true,
+
+		BypassesMetadata: true,
 	}
 }
 
@@ -473,8 +475,9 @@ func (k *MoveLogDir) Temporary(wanted temporary.Wanted) {
 		for key, rate := range k.reassign.throttles.rates.LogDirThrottles(k.session.View.At, writeRates) {
 			id, _ := key.Broker()
 			b := k.brokers[id]
-			if !awaited[id] || !k.reassign.throttles.isUnconfirmed(key, b.rate, id) {
-				b.rate = strconv.FormatInt(rate, 10)
+			isHeld := awaited[id] && k.reassign.throttles.isUnconfirmed(key, b.rate, id)
+			if next := strconv.FormatInt(rate, 10); !isHeld || isCut(b.rate, next) {
+				b.rate = next
 			}
 			wanted[key] = temporary.Want{Value: b.rate, Steered: k.reassign.throttles.isSteered(b.rate)}
 		}

@@ -222,6 +222,8 @@ func (k *Reassign) Check(t *step.Task) step.Observation {
 		return step.TopicMissing
 	case k.session.View.MovesUnknown:
 		return step.Unreadable("the moves in progress cannot be read")
+	case k.session.View.Ending[t.Partition()] && t.Status == step.Submitted:
+		return step.Late
 	case k.isRunning(t, p):
 		if t.Status == step.Pending {
 			k.adopted = append(k.adopted, t)
@@ -242,7 +244,7 @@ func (k *Reassign) Check(t *step.Task) step.Observation {
 		k.followEarlier(m, p)
 		return step.NotStarted // If another move is in progress, Gate waits for it.
 	case t.Status == step.Submitted:
-		return step.Conflict("%s", k.Info().WhyReverted)
+		return step.NotStarted // A broker that is behind can show any earlier replicas.
 	case slices.Equal(t.Move.Before, t.Move.After):
 		return step.Conflict("its move to %v was in progress when the plan was made, and was cancelled since", t.Move.After)
 	}
@@ -356,6 +358,7 @@ func (k *Reassign) Admit(ready []*step.Task) ([]*step.Task, error) {
 	if err == nil {
 		chosen, err = k.space.reserve(chosen)
 	}
+	k.throttles.warnOfUnconfirmed(chosen)
 	for _, m := range chosen {
 		if m.remaining.NewLeader {
 			k.leaderChanges.Count(m.Partition())

@@ -279,7 +279,7 @@ func TestALaterPlanTakesOverAMove(t *testing.T) {
 
 	f.SetPartitions("1,4")
 	ExpectText(t, "in flight in the plan", k.Check(m.Task).Why, "was cancelled since")
-	ExpectText(t, "submitted", f.kind.Check(f.move.Task).Why, "another tool has cancelled")
+	Expect(t, "submitted, and possibly late", f.kind.Check(f.move.Task), step.NotStarted)
 	f.move.Status = step.Pending
 	ExpectText(t, "pending", f.kind.Check(f.move.Task).Why, "its replicas are now")
 }

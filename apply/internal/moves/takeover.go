@@ -56,7 +56,7 @@ func (k *Reassign) replacementOf(m *move, p *state.Partition) plans.Replacement 
 		return plans.FinishFirst
 	case !k.isEarlierRunning(m):
 		return 0
-	case !state.SameSet(p.Target(), m.Move.Before):
+	case k.session.View.Ending[m.Partition()], !state.SameSet(p.Target(), m.Move.Before):
 		return plans.FinishFirst
 	}
 	online := k.session.View.Online(p, p.Replicas)

@@ -1,7 +1,6 @@
 package moves
 
 import (
-	"cmp"
 	"iter"
 	"maps"
 	"slices"
@@ -14,6 +13,7 @@ import (
 	"ballast/apply/temporary"
 	"ballast/apply/throttle"
 	"ballast/config"
+	"ballast/config/topicconfig"
 	"ballast/internal/lists"
 	"ballast/internal/phrase"
 	"ballast/planner/plans"
@@ -156,7 +156,7 @@ func (t *throttles) copyOf(m *move) *throttle.Copy {
 func (t *throttles) prepare(chosen []*move) {
 	next := lists.Set(chosen)
 	for m := range t.next {
-		if m.Blocker != nil && m.Blocker.Gate == settings.ThrottleGate {
+		if m.Blocker.IsLag() || (m.Blocker != nil && m.Blocker.Gate == settings.ThrottleGate) {
 			next[m] = true
 		}
 	}
@@ -198,9 +198,22 @@ func (t *throttles) settingsOf(m *move) iter.Seq2[temporary.Key, []state.BrokerI
 	}
 }
 
-// inPlace reports whether a move can start as far as throttles are concerned. That is true if it needs
-// none, or if all of its live brokers have confirmed its throttle in this round.
+// inPlace reports whether a move can start as far as throttles are concerned. An urgent move does not wait for brokers
+// that are behind, so it only needs a throttle that Kafka has accepted.
 func (t *throttles) inPlace(m *move) bool {
+	if isConfirmed := t.isConfirmed(m); isConfirmed || !m.IsUrgent() {
+		return isConfirmed
+	}
+	for key, brokers := range t.settingsOf(m) {
+		if !t.settings.InPlace(key, t.asked[key], brokers...) && !t.settings.IsAccepted(key, t.asked[key], brokers...) {
+			return false
+		}
+	}
+	return t.listed[m] != nil
+}
+
+// isConfirmed reports whether a move needs no throttle, or all of its live brokers have confirmed it in this round.
+func (t *throttles) isConfirmed(m *move) bool {
 	if !t.applies(m) {
 		return true
 	}
@@ -213,11 +226,14 @@ func (t *throttles) inPlace(m *move) bool {
 }
 
 // gate closes if the brokers take unusually long to confirm the throttle of a move.
-func (t *throttles) gate(m *move) (blocker *event.Blocker) {
+func (t *throttles) gate(m *move) *event.Blocker {
 	for key, brokers := range t.settingsOf(m) {
-		blocker = cmp.Or(blocker, t.settings.Gate(settings.ThrottleGate, key, brokers...))
+		blocker := t.settings.Gate(settings.ThrottleGate, key, brokers...)
+		if blocker != nil && !(blocker.IsLag() && m.IsUrgent()) {
+			return blocker
+		}
 	}
-	return blocker
+	return nil
 }
 
 // temporary requests the throttles of the copies in progress, and of those that start next. A broker keeps
@@ -240,7 +256,9 @@ func (t *throttles) temporary(wanted temporary.Wanted) {
 			if isRate {
 				uses.add(key, t.keepsRate(m))
 			}
-			if isRate && isAwaited && t.isUnconfirmed(key, t.asked[key], brokers...) {
+			// While brokers are behind, a move starts only if all of its rates stand still at the same time.
+			isHeld := t.isUnconfirmed(key, t.asked[key], brokers...) || (m.Blocker.IsLag() && t.asked[key] != "")
+			if isRate && isAwaited && isHeld && !isCut(t.asked[key], values[key]) {
 				values[key] = t.asked[key]
 			}
 			wanted[key] = temporary.Want{
@@ -268,6 +286,12 @@ func (t *throttles) temporary(wanted temporary.Wanted) {
 // confirmed.
 func (t *throttles) isUnconfirmed(key temporary.Key, asked string, brokers ...state.BrokerID) bool {
 	return asked != "" && !t.settings.InPlace(key, asked, brokers...)
+}
+
+// isCut reports whether a rate is at least a tenth lower than the previous one. Producers need such a cut at once, even
+// if a move then has to wait for its confirmation.
+func isCut(previous, next string) bool {
+	return next != "" && topicconfig.IntValue(next) <= topicconfig.IntValue(previous)/10*9
 }
 
 // isSteered reports whether a rate differs from the configured throttle.

@@ -194,11 +194,13 @@ func TestARateDoesNotChangeWhileAMoveWaitsForItToShow(t *testing.T) {
 	for name, c := range map[string]struct {
 		status step.Status
 		silent string
+		next   int64
 		want   string
 	}{
-		"it waits":     {step.Pending, "3", "50000000"},
-		"it has shown": {step.Pending, "", "1000"},
-		"in flight":    {step.Submitted, "3", "1000"},
+		"it waits":     {step.Pending, "3", 49_000_000, "50000000"},
+		"it is cut":    {step.Pending, "3", 1000, "1000"},
+		"it has shown": {step.Pending, "", 49_000_000, "49000000"},
+		"in flight":    {step.Submitted, "3", 49_000_000, "49000000"},
 	} {
 		f := NewFixture(t, "1,2")
 		k := planMoves(f, "1,3")
@@ -208,7 +210,7 @@ func TestARateDoesNotChangeWhileAMoveWaitsForItToShow(t *testing.T) {
 		if c.status == step.Submitted {
 			submit(f, k.queue.front[0])
 		}
-		k.throttles.rates.SetCeiling(1000)
+		k.throttles.rates.SetCeiling(c.next)
 		Expect(t, name, WantedBy(k, receiverRate), c.want)
 	}
 }

@@ -55,7 +55,9 @@ func (s *Session) waitForLock(take func(context.Context, journal.Holder) error, 
 	for {
 		err := take(s.ReadCtx, s.Holder)
 		if err == nil {
-			s.Recorded, err = s.Journal.Latest(s.ReadCtx)
+			if s.Recorded, err = s.Journal.Latest(s.ReadCtx); err == nil {
+				s.noteEarlierMoves()
+			}
 			return err
 		}
 		held, isHeld := errors.AsType[*journal.LockedError](err)

@@ -43,7 +43,7 @@ func (s *Session) Observe(timeout time.Duration) error {
 	if previous == nil {
 		return nil
 	}
-	s.View.markEndingMoves(previous, s.Recorded.Moves)
+	s.markEndingMoves(previous)
 	return s.confirmDeletions(previous)
 }
 
@@ -108,6 +108,9 @@ type Reading struct {
 	temporary.Observed
 	Brokers []state.BrokerID // These brokers have answered.
 }
+
+// IsDisputed reports whether the brokers that have answered disagree.
+func (r Reading) IsDisputed() bool { return !r.Known && len(r.Brokers) > 0 }
 
 // Number returns the effective value as a whole number, or 0 if it is unknown.
 func (r Reading) Number() int { return topicconfig.IntValue(r.Effective.Value) }

@@ -41,6 +41,8 @@ type Session struct {
 	metadata *state.Snapshot
 	// configReads counts the calls of ReadConfigs. It seeds the choice of SomeBrokers.
 	configReads uint64
+	// recentMoves has the moves that brokers can still show as running. See lag.go.
+	recentMoves map[state.TopicPartition]recentMove
 
 	// Pause is the pause that this command obeys, or nil. It applies to the whole command, even if it expires.
 	Pause *journal.Pause
@@ -235,6 +237,7 @@ func (s *Session) Write(w journal.Write, n int, send func(ctx context.Context) (
 		return nil, err
 	}
 	answer := answerTo(s.Recorded.Last.Seq, errs)
+	s.noteSubmittedMoves(w, errs)
 	return errs, s.Record(journal.Record{Kind: journal.KindAnswer, Answer: answer})
 }
 

@@ -1,20 +1,12 @@
 package session
 
 import (
-	"cmp"
-	"maps"
-	"slices"
 	"time"
 
 	"ballast/apply/temporary"
 	"ballast/internal/lists"
-	"ballast/planner/plans"
 	"ballast/state"
 )
-
-// MetadataGracePeriod is how long a run waits for the effect of a request to become visible. It leaves a
-// wide margin: the longest lag of metadata that was measured is 1.5 seconds.
-const MetadataGracePeriod = 10 * time.Second
 
 // View is the cluster as one round of a run has read it. Usually it has only metadata, and no configs or
 // sizes.
@@ -31,9 +23,10 @@ type View struct {
 	// Inherited has plans.RunningMove.Inherited for each retargeted move. Unlike Kafka, the view lists these replicas
 	// as being added. So they keep their throttle and disk space, and gates do not count them as out of sync.
 	Inherited map[state.TopicPartition][]state.BrokerID
+	// Ending marks the partitions whose moves have ended, although the metadata does not show that yet. The view
+	// shows these moves as in progress. Whether they have finished or were cancelled is unknown.
+	Ending map[state.TopicPartition]bool
 
-	// endingSince is when markEndingMoves first corrected each partition.
-	endingSince map[state.TopicPartition]time.Time
 	// BrokerConfigs caches the broker configs that were read in this round.
 	BrokerConfigs map[temporary.Key]Reading
 }
@@ -46,48 +39,13 @@ func NewView(snap *state.Snapshot, at time.Time) *View {
 		Alive:         map[state.BrokerID]bool{},
 		MovesUnknown:  snap.MovesUnknown(),
 		Unconfirmed:   map[string]bool{},
-		endingSince:   map[state.TopicPartition]time.Time{},
+		Ending:        map[state.TopicPartition]bool{},
 		BrokerConfigs: map[temporary.Key]Reading{},
 	}
 	for _, b := range snap.Brokers {
 		v.Alive[b.ID] = b.Alive
 	}
 	return v
-}
-
-// markEndingMoves corrects the view for moves that have just ended. The controller no longer lists such a
-// move, but a broker's metadata can still show the state before its end. The new replicas would then look
-// like ordinary replicas that are out of sync. So the move is shown as in progress, for at most
-// MetadataGracePeriod.
-func (v *View) markEndingMoves(previous *View, ours map[state.TopicPartition]plans.Move) {
-	moves := maps.Clone(ours)
-	for tp, p := range previous.Partitions {
-		if len(p.Adding) > 0 {
-			moves[tp] = plans.Move{Before: state.Union(state.Without(p.Replicas, p.Adding), p.Removing...), After: p.Target()}
-		}
-	}
-	isCopied := map[string]bool{} // The previous view can share the partitions of all other topics.
-	for tp, m := range moves {
-		p := v.Partition(tp)
-		added := state.Without(m.After, m.Before)
-		removed := state.Without(m.Before, m.After)
-		listsOldAndNew := p != nil && state.SameSet(p.Replicas, slices.Concat(m.After, removed))
-		if !listsOldAndNew || p.InFlight() || len(added) == 0 {
-			continue
-		}
-		if len(removed) == 0 && len(state.Without(added, p.ISR)) == 0 {
-			continue // The metadata already shows the end of the move.
-		}
-		v.endingSince[tp] = cmp.Or(previous.endingSince[tp], v.At)
-		if v.At.Sub(v.endingSince[tp]) < MetadataGracePeriod {
-			if t := v.Topic(tp.Topic); !isCopied[tp.Topic] {
-				t.Partitions, isCopied[tp.Topic] = slices.Clone(t.Partitions), true
-				p = v.Partition(tp)
-			}
-			p.Adding = added
-			p.Removing = removed
-		}
-	}
 }
 
 // Leader returns the leader of a partition, or state.NoLeader.

@@ -78,15 +78,22 @@ func (s *Settings) Remaining() (throttles []event.ThrottleChange, holds []HeldMi
 }
 
 // ReleaseAll restores all settings except the wanted ones, and waits until the brokers show that. A
-// setting that is not restored within restoreTimeout stays in the journal. That is not an error.
+// setting that is not restored within restoreTimeout stays in the journal. That is not an error. Brokers that are
+// behind get state.LagTimeout.
 func (s *Settings) ReleaseAll(wanted temporary.Wanted) error {
 	began := s.session.Clock.Now()
+	var lag session.LagReporter
 	for wait := session.ShortestWait; ; wait = min(2*wait, session.LongestWait) {
 		if err := s.release(s.Unused(wanted)); err != nil {
 			return err
 		}
 		s.markReturnedBrokers()
-		if len(s.Unused(wanted)) == 0 || s.session.Clock.Now().Sub(began) >= restoreTimeout {
+		switch {
+		case len(s.Unused(wanted)) == 0:
+			return nil
+		case len(s.lateRestores) > 0:
+			lag.Report(s.session, "the restore of "+phrase.Fold(s.lateRestores, 1, temporary.Key.String))
+		case s.session.Clock.Now().Sub(began) >= restoreTimeout:
 			return nil
 		}
 		if err := s.session.Sleep(wait); err != nil {
@@ -136,19 +143,25 @@ func (s *Settings) release(records []temporary.Setting) error {
 	}
 	var restore, restored []temporary.Setting
 	var finished []temporary.Key
+	s.lateRestores = nil
 	for _, record := range records {
 		seen := shown[record.Key]
 		isOfDeletedTopic := record.IsOfDeletedTopic(s.topicOf(record.Key))
 		if isOfDeletedTopic {
 			record.Prior = nil
 		}
-		switch s.releaseAction(record, seen) {
+		action := s.releaseAction(record, seen)
+		if (action == temporary.Restore || action == temporary.Wait) && s.isRestoreLate(record.Key, seen) {
+			s.lateRestores = append(s.lateRestores, record.Key)
+		}
+		switch action {
 		case temporary.Restore:
 			restore = append(restore, record)
 		case temporary.Forget:
 			finished = append(finished, record.Key)
 			if !seen.Deleted && !isOfDeletedTopic {
 				restored = append(restored, record)
+				s.forgotten[record.Key] = forgottenRecord{Setting: record, at: s.session.Clock.Now()}
 			}
 		case temporary.Yield:
 			finished = append(finished, record.Key)
@@ -174,6 +187,9 @@ func (s *Settings) release(records []temporary.Setting) error {
 	errs, err := s.Alter(journal.OpRestore, restore, PriorValue)
 	for i := range errs {
 		s.restoring[restore[i].Key] = s.session.Clock.Now().Add(ResendAfter(errs[i]))
+		if errs[i] == nil && s.restoredAt[restore[i].Key].IsZero() {
+			s.restoredAt[restore[i].Key] = s.session.Clock.Now()
+		}
 	}
 	return err
 }
@@ -184,6 +200,9 @@ func (s *Settings) release(records []temporary.Setting) error {
 func (s *Settings) releaseAction(record temporary.Setting, seen session.Reading) temporary.Action {
 	if record.IsOfDeletedTopic(s.topicOf(record.Key)) {
 		return s.releaseOfDeletedTopic(record, seen)
+	}
+	if s.awaitsOwnValue(record, seen) {
+		return temporary.Wait
 	}
 	inherited := 0
 	if record.IsMinISR() && record.Prior == nil {

@@ -37,6 +37,12 @@ type Settings struct {
 	inUse map[temporary.Key]*wantedValue
 	// restoring has the earliest time at which each setting's restore can be sent again.
 	restoring map[temporary.Key]time.Time
+	// restoredAt is when Kafka first accepted each setting's restore. unshown is when it accepted the latest value
+	// of each setting that brokers have not shown yet. For these and for forgotten, see lag.go.
+	restoredAt, unshown map[temporary.Key]time.Time
+	forgotten           map[temporary.Key]forgottenRecord
+	// lateRestores lists the settings whose restore the brokers were late to show in the last call of release.
+	lateRestores []temporary.Key
 	// blockers has the closed gates that prevent the restore of a min ISR.
 	blockers map[temporary.Key]*event.Blocker
 	// inherited has the min ISR that each topic inherited before this run lowered it.
@@ -67,6 +73,15 @@ type wantedValue struct {
 	attempt temporary.Attempt
 	// shownBy lists the brokers that have confirmed the value.
 	shownBy []state.BrokerID
+	// witnesses lists the brokers that have confirmed this value or an earlier one.
+	witnesses []state.BrokerID
+	// reading is what brokers have answered last.
+	reading session.Reading
+	// latest is the last wanted value that Kafka has accepted, and latestAt is when it first did.
+	latest   string
+	latestAt time.Time
+	// restoreShowsBy is the time until which brokers can still show an earlier restore of the setting.
+	restoreShowsBy time.Time
 	// since is when the value was first wanted, or was last known to be in place.
 	since time.Time
 	// resendAt is when to write the value again if it is still not visible. It is zero before the first
@@ -96,14 +111,14 @@ type wantedValue struct {
 const (
 	// verifyEvery is how often confirmed values are read again, to notice changes by others.
 	verifyEvery = 5 * time.Second
-	// droppedAfter is how long an accepted value can stay invisible. After that, the run assumes that the
-	// cluster has dropped it, as some hosted clusters do.
+	// droppedAfter is how long all brokers must lack a value that is no longer just late. The run then assumes that
+	// the cluster has dropped it, as some hosted clusters do.
 	droppedAfter = 30 * time.Second
 	// releaseEvery is how often unused settings are restored during a run.
 	releaseEvery = time.Second
 	// refusedFor is how long a throttle that Kafka has refused is not written again.
 	refusedFor = 5 * time.Minute
-	// restoreTimeout is how long the end of a run waits for its restores.
+	// restoreTimeout is how long the end of a run waits for its restores, unless brokers are only behind.
 	restoreTimeout = 30 * time.Second
 )
 
@@ -125,15 +140,18 @@ func New(s *session.Session, job *step.Job, h *health.Health) *Settings {
 	// The seed comes from the session's clock, so that a run on a simulated clock is reproducible.
 	random := rand.New(rand.NewPCG(uint64(s.Began.UnixNano()), 0))
 	return &Settings{
-		suffix:    temporary.NewSuffix(random.Uint64()),
-		session:   s,
-		job:       job,
-		health:    h,
-		inUse:     map[temporary.Key]*wantedValue{},
-		restoring: map[temporary.Key]time.Time{},
-		blockers:  map[temporary.Key]*event.Blocker{},
-		inherited: map[string]int{},
-		skipped:   map[state.BrokerID]bool{},
+		suffix:     temporary.NewSuffix(random.Uint64()),
+		session:    s,
+		job:        job,
+		health:     h,
+		inUse:      map[temporary.Key]*wantedValue{},
+		restoring:  map[temporary.Key]time.Time{},
+		restoredAt: map[temporary.Key]time.Time{},
+		unshown:    map[temporary.Key]time.Time{},
+		forgotten:  map[temporary.Key]forgottenRecord{},
+		blockers:   map[temporary.Key]*event.Blocker{},
+		inherited:  map[string]int{},
+		skipped:    map[state.BrokerID]bool{},
 	}
 }
 
@@ -145,21 +163,26 @@ func (s *Settings) InPlace(key temporary.Key, value string, brokers ...state.Bro
 }
 
 // Gate returns a blocker if a wanted value cannot be written, or if the given brokers take unusually long
-// to confirm it. The blocker's gate gets the given name. During the usual short wait, Gate returns nil, so
-// callers must also check InPlace.
+// to confirm it. The blocker's gate gets the given name, unless the brokers may only be behind. During the usual
+// short wait, Gate returns nil, so callers must also check InPlace.
 func (s *Settings) Gate(name string, key temporary.Key, brokers ...state.BrokerID) *event.Blocker {
 	v := s.inUse[key]
 	if v == nil {
 		return nil
 	}
 	late := state.Without(s.session.View.Live(brokers), v.shownBy)
-	overdue := s.session.View.At.Sub(v.since) > s.session.Poll.Every(session.MetadataGracePeriod, 2)
-	if v.blocker != nil || len(late) == 0 || !overdue {
+	waited := s.session.View.At.Sub(v.since)
+	switch {
+	case v.blocker != nil, len(late) == 0:
 		return v.blocker
+	case s.isLate(v, late) && waited > s.session.Poll.Every(session.LateAfter, 2):
+		return lagBlocker(key, v, late)
+	case waited <= s.session.Poll.Every(session.MetadataGracePeriod, 2):
+		return nil
 	}
 	if !v.accepted.IsZero() && v.missing.Sub(v.accepted) > s.session.Poll.Every(droppedAfter, 8) {
 		return event.ClusterBlocker(name, event.NoBroker, "",
-			"the cluster accepted %s, and has dropped it. No copy starts without it", key).
+			"the cluster accepted %s, but does not show it, and may have dropped it. No copy starts without it", key).
 			With(plans.HostedAdvice).LastingIf(true)
 	}
 	return event.ClusterBlocker(name, late[0], "Check the logs of the brokers.",
@@ -229,10 +252,11 @@ func (s *Settings) PrepareToStop(wanted temporary.Wanted) error {
 }
 
 // Establish writes the wanted values, and waits until the live brokers show them. It restores nothing. It
-// returns an error if a value is not in place after restoreTimeout.
+// returns an error if a value is not in place after restoreTimeout, or after state.LagTimeout if brokers are behind.
 func (s *Settings) Establish(wanted temporary.Wanted) error {
 	s.track(wanted)
 	began := s.session.Clock.Now()
+	var lag session.LagReporter
 	for wait := session.ShortestWait; ; wait = min(2*wait, session.LongestWait) {
 		decisions, err := s.compare(false)
 		if err != nil {
@@ -244,7 +268,12 @@ func (s *Settings) Establish(wanted temporary.Wanted) error {
 		if len(missing) == 0 {
 			return nil
 		}
-		if s.session.Clock.Now().Sub(began) >= restoreTimeout {
+		late := lists.Filter(missing, func(key temporary.Key) bool {
+			return s.isLate(s.inUse[key], s.session.View.Live(s.inUse[key].Brokers))
+		})
+		if len(late) > 0 {
+			lag.Report(s.session, phrase.Fold(late, 1, temporary.Key.String))
+		} else if s.session.Clock.Now().Sub(began) >= restoreTimeout {
 			return fmt.Errorf("the brokers do not show %s", phrase.List("%s", missing))
 		}
 		if err := cmp.Or(s.set(decisions), s.session.Sleep(wait)); err != nil {
@@ -286,6 +315,7 @@ func (s *Settings) track(wanted temporary.Wanted) {
 			v.attempt.Suffix = s.suffix
 		}
 		delete(s.restoring, key)
+		delete(s.restoredAt, key)
 	}
 }
 
@@ -323,9 +353,14 @@ func (s *Settings) compare(verify bool) ([]decision, error) {
 	var confirmed []temporary.Setting
 	for _, key := range keys {
 		v := s.inUse[key]
+		v.reading = shown[key]
+		record := s.recordFor(key, shown[key].Own)
+		if record != nil && record.Restored {
+			v.restoreShowsBy = s.session.Clock.Now().Add(state.LagTimeout)
+		}
+		s.doubtRemoval(v, record)
 		v.attempt.InTransit = s.session.Clock.Now().Before(v.resendAt)
-		action, next := temporary.Set(key, s.ours.WithShown(s.recordOf(key), shown[key].Own), v.Value,
-			shown[key].Observed, v.attempt)
+		action, next := temporary.Set(key, record, v.Value, shown[key].Observed, v.attempt)
 		if shown[key].Known && shown[key].Own == nil {
 			v.missing = s.session.Clock.Now()
 		} else if shown[key].Known {
@@ -337,6 +372,8 @@ func (s *Settings) compare(verify bool) ([]decision, error) {
 			v.lost = false
 			v.blocker = nil
 			v.shownBy = state.Union(v.shownBy, shown[key].Brokers...)
+			v.witnesses = state.Union(v.witnesses, shown[key].Brokers...)
+			delete(s.unshown, key)
 			if v.announce {
 				v.announce = false
 				confirmed = append(confirmed, s.session.Recorded.Settings[key])
@@ -398,6 +435,7 @@ func (s *Settings) write(values []temporary.Setting) error {
 		s.Written = s.session.Clock.Now()
 		v.resendAt = s.Written.Add(ResendAfter(errs[i]))
 		if errs[i] == nil && !v.lost {
+			s.noteLatest(value.Key, v)
 			v.noteAccepted(value.Key, s.Written, s.session.Poll.Every(droppedAfter, 8))
 		}
 		// Copies are running without this throttle. Retry soon, because it can be removed again before it

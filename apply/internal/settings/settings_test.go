@@ -111,6 +111,7 @@ func TestTheLastRestoreNoticesThatAReplicaHasCaughtUp(t *testing.T) {
 	f.SetConfig(state.MinISRConfig, "1")
 	f.Recorded.Settings[OrdersMinISR] = temporary.Setting{Key: OrdersMinISR, Ours: []string{"1"}}
 	f.View = NewFixture(t, "1,2 isr=1").View
+	f.Stub.Effect = func() { f.SetConfig(state.MinISRConfig, "2") }
 	f.Must(f.Settings.ReleaseAll(nil))
 	Expect(t, "writes", f.Stub.Writes, 1)
 }

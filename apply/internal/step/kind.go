@@ -128,8 +128,8 @@ type Info struct {
 	Done string
 	// DoneEvent is the kind of that event. It defaults to event.StepDone.
 	DoneEvent event.Kind
-	// WhyReverted is the failure message for a task whose request Kafka has accepted, but whose effect the
-	// cluster does not show.
+	// WhyReverted is the failure message for a task whose effect a broker has shown, and no longer shows. Only a
+	// Placer, a kind that returns Answers, and a kind with BypassesMetadata need it.
 	WhyReverted string
 
 	// AlreadyErr is the error with which Kafka answers if the request was carried out before, for example
@@ -138,6 +138,9 @@ type Info struct {
 	// RetryErr is an error after which this kind's request can succeed later, in addition to the errors
 	// that are retried for all kinds.
 	RetryErr error
+
+	// BypassesMetadata is true if a broker carries out the request itself, and so cannot be late to show it.
+	BypassesMetadata bool
 
 	// FailsAlone is true if the failure of a task does not fail the other tasks with the same address.
 	FailsAlone bool

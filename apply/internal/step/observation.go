@@ -10,12 +10,14 @@ import (
 // Observation is the result of comparing a task with the cluster. The zero value has StageUnknown.
 type Observation struct {
 	Stage Stage
-	// Why explains StageUnknown, StageAltered and StageConflict to the user.
+	// Why explains StageUnknown, StageAltered and StageConflict to the user. For StageLate, see LateOr.
 	Why string
 	// Remedy is shown after Why. It can be nil.
 	Remedy *diag.Remedy
 	// Blocker is what a task in StageInProgress waits for. It is nil if the task is advancing.
 	Blocker *event.Blocker
+	// Answers is set if the kind has asked single brokers about the task.
+	Answers *Answers
 }
 
 // With returns a copy of the observation with the given remedy.
@@ -33,6 +35,7 @@ const (
 	StageNotStarted              // The cluster is as the plan assumes before the task.
 	StageInProgress              // The cluster is on its way to the planned state.
 	StageCompleted               // The cluster is as planned.
+	StageLate                    // The request was carried out, but the brokers do not show that yet.
 	StageAltered                 // The cluster has accepted the request, but did something else.
 	StageConflict                // Somebody else has changed what the task is about.
 )

@@ -44,6 +44,8 @@ type Task struct {
 	Seen Stage
 	// MismatchSince is when the cluster began to show something unexpected. See MismatchLasts.
 	MismatchSince time.Time
+	// Late is true while the task waits for brokers that are behind.
+	Late bool
 	// Retries counts the requests that had no effect. FirstTry is when the first of them failed, and
 	// NextTry is the earliest time for the next request.
 	Retries  int
@@ -65,7 +67,7 @@ type Task struct {
 	Postponed bool
 }
 
-// SetStatus changes the task's status, and clears Blocker and MismatchSince. It does nothing if the table
+// SetStatus changes the task's status, and clears Blocker, MismatchSince and Late. It does nothing if the table
 // of transitions does not allow the change.
 func (t *Task) SetStatus(to Status) {
 	if !slices.Contains(transitions[t.Status], to) {
@@ -76,6 +78,7 @@ func (t *Task) SetStatus(to Status) {
 		t.Turn = Next
 	}
 	t.MismatchSince = time.Time{}
+	t.Late = false
 	t.WaitFor(nil, time.Time{})
 }
 
@@ -126,14 +129,14 @@ func (t *Task) WaitFor(blocker *event.Blocker, now time.Time) {
 	switch {
 	case blocker == nil:
 		t.Postponed = false
-	case t.Blocker == nil:
+	case t.Blocker == nil, t.Blocker.IsLag() && !blocker.IsLag(): // A wait for brokers does not use up gate_timeout.
 		t.BlockedSince = now
 	}
 	t.Blocker = blocker
 }
 
 // MismatchLasts notes that the cluster shows something unexpected for the task. It reports whether the
-// mismatch has lasted longer than metadata can lag, so that a single stale answer never fails a task.
+// mismatch has lasted for session.MetadataGracePeriod, so that a single stale answer never fails a task.
 func (t *Task) MismatchLasts(now time.Time) bool {
 	if t.MismatchSince.IsZero() {
 		t.MismatchSince = now

@@ -1,0 +1,58 @@
+package kinds
+
+import (
+	"slices"
+
+	"ballast/apply/internal/session"
+	"ballast/apply/internal/step"
+	"ballast/planner/plans"
+	"ballast/state"
+)
+
+// maxUnseenPartitions limits the new partitions that the controller has accepted, and that the brokers do not show
+// yet. A broker applies no other metadata while it creates their logs, not even a change of leaders.
+const maxUnseenPartitions = 2000
+
+// newPartitions has what the kinds that create topics and add partitions share.
+type newPartitions struct {
+	step.Basic
+	session *session.Session
+	tasks   []*step.Task
+}
+
+var _ step.Placer = (*newPartitions)(nil)
+
+func (k *newPartitions) Tasks(steps []*plans.Step) []*step.Task {
+	k.tasks = k.Basic.Tasks(steps)
+	return k.tasks
+}
+
+// Receivers returns all live brokers if the cluster places the replicas itself.
+func (k *newPartitions) Receivers(t *step.Task) []state.BrokerID {
+	if len(t.Step.Moves) == 0 {
+		return k.session.View.LiveBrokers()
+	}
+	return slices.Concat(step.ReplicaLists(t.Step.Moves)...)
+}
+
+func (*newPartitions) IsShown(t *step.Task, topic *state.Topic) bool {
+	return len(topic.Partitions) >= t.Step.Growth().After
+}
+
+// nextBatch returns the first of the ready tasks that fit into maxUnseenPartitions. A larger task starts alone.
+func (k *newPartitions) nextBatch(ready []*step.Task) []*step.Task {
+	added := func(t *step.Task) int { return t.Step.Growth().After - t.Step.Growth().Before }
+	unseen := 0
+	for _, t := range k.tasks {
+		if t.Status == step.Submitted && t.Active() && t.Seen != step.StageInProgress {
+			unseen += added(t)
+		}
+	}
+	for i, t := range ready {
+		if unseen > 0 && unseen+added(t) > maxUnseenPartitions {
+			return ready[:i]
+		}
+		unseen += added(t)
+	}
+	return ready
+}

@@ -1,0 +1,44 @@
+package moves
+
+import (
+	"slices"
+
+	"ballast/apply/internal/step"
+	"ballast/internal/lists"
+	"ballast/internal/phrase"
+	"ballast/state"
+)
+
+// This file has what moves need to know about brokers that are behind.
+
+var (
+	_ step.Placer = (*Reassign)(nil)
+	_ step.Urgent = (*Reassign)(nil)
+)
+
+// Receivers implements step.Placer.
+func (k *Reassign) Receivers(t *step.Task) []state.BrokerID { return k.byTask[t].receivers }
+
+// IsShown implements step.Placer. During and after a move, Kafka lists its target first.
+func (k *Reassign) IsShown(t *step.Task, topic *state.Topic) bool {
+	if int(t.Move.Partition) >= len(topic.Partitions) {
+		return false
+	}
+	replicas := topic.Partitions[t.Move.Partition].Replicas
+	if len(k.Receivers(t)) == 0 {
+		return slices.Equal(replicas, t.Move.After)
+	}
+	return len(replicas) >= len(t.Move.After) && state.SameSet(replicas[:len(t.Move.After)], t.Move.After)
+}
+
+// IsUrgent implements step.Urgent, for the repair of a partition that refuses writes.
+func (k *Reassign) IsUrgent(t *step.Task) bool { return restoresWrites(k.session, k.job, *t.Move) }
+
+// warnOfUnconfirmed warns of the repairs that start before the brokers show their throttle.
+func (t *throttles) warnOfUnconfirmed(starting []*move) {
+	early := lists.Filter(starting, func(m *move) bool { return !t.isConfirmed(m) })
+	if len(early) > 0 {
+		t.session.Warn("Repairing %s now, to restore writes. Kafka has accepted the throttle, "+
+			"but brokers do not show it yet", phrase.List("%s", lists.Map(early, (*move).Name)))
+	}
+}

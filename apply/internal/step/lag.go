@@ -1,0 +1,64 @@
+package step
+
+import (
+	"fmt"
+
+	"ballast/state"
+)
+
+// This file has what the kinds of step tell the loop about brokers that are behind. The loop's part is in lag.go of
+// package apply.
+
+// Answers says which brokers show a task's write, and which do not. Brokers that gave no answer are in neither list.
+type Answers struct{ ShownBy, Behind []state.BrokerID }
+
+// Add notes the answer of one broker.
+func (a *Answers) Add(id state.BrokerID, isShown bool) {
+	if isShown {
+		a.ShownBy = append(a.ShownBy, id)
+	} else {
+		a.Behind = append(a.Behind, id)
+	}
+}
+
+// Observation returns the state of a task that is done only once every broker that answers shows it. There must be at
+// least one answer.
+func (a *Answers) Observation(t *Task) Observation {
+	switch {
+	case len(a.Behind) == 0:
+		return Completed
+	case len(a.ShownBy) > 0 && t.Status == Submitted:
+		return Observation{Stage: StageLate, Answers: a}
+	}
+	return Observation{Stage: StageNotStarted, Answers: a}
+}
+
+// Late is the observation for a submitted task whose write the brokers do not show yet.
+var Late = Observation{Stage: StageLate}
+
+// LateOr is like Late, if something other than a lag can also be the cause. It formats that other cause like
+// fmt.Sprintf. The user sees it if the brokers never show the write.
+func LateOr(why string, args ...any) Observation {
+	return Observation{Stage: StageLate, Why: fmt.Sprintf(why, args...)}
+}
+
+// Placer is a kind whose requests put new replicas on brokers. That is what keeps brokers busy, so the loop starts no
+// such task on a broker that is behind.
+type Placer interface {
+	// Receivers returns the brokers that get a replica.
+	Receivers(t *Task) []state.BrokerID
+	// IsShown reports whether a broker has learned of a task's request. The argument topic comes from the metadata of
+	// that broker alone, and has no moves in progress.
+	IsShown(t *Task, topic *state.Topic) bool
+}
+
+// Urgent is a kind with tasks that must not wait for brokers that are behind.
+type Urgent interface {
+	IsUrgent(t *Task) bool
+}
+
+// IsUrgent reports whether the task must not wait for brokers that are behind.
+func (t *Task) IsUrgent() bool {
+	kind, ok := t.Kind.(Urgent)
+	return ok && kind.IsUrgent(t)
+}

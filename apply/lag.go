@@ -1,0 +1,262 @@
+package apply
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"ballast/apply/event"
+	"ballast/apply/internal/session"
+	"ballast/apply/internal/step"
+	"ballast/internal/lists"
+	"ballast/internal/phrase"
+	"ballast/state"
+)
+
+// A write that the view lacks is either late or undone, and the view alone cannot tell which. This file decides that
+// for every kind of step. A write is undone only if one and the same broker has shown it, and then no longer does.
+// Any other write waits at the gate "metadata". After state.LagTimeout without progress, it is not verified.
+
+// lagWatch keeps track of which brokers show the writes of unfinished tasks.
+type lagWatch struct {
+	session *session.Session
+	// isThrottled means that the receivers of a copy have confirmed its throttle, and so were not behind just before.
+	isThrottled bool
+	watched     map[*step.Task]*sightings
+	// progress is when a broker last showed a write that was late.
+	progress time.Time
+	// askAgain is the earliest time to ask a broker that gave no answer. One that hangs must not slow every round.
+	askAgain map[state.BrokerID]time.Time
+
+	// behind lists the brokers that are late with a write, and blocker describes these writes.
+	behind  []state.BrokerID
+	blocker *event.Blocker
+}
+
+// sightings is what single brokers have shown of one task.
+type sightings struct {
+	// since is when the task was first checked after its request, and asked is when brokers last answered about it.
+	since, asked time.Time
+	// shownBy lists the brokers that have ever shown the write. behind lists those whose last answer lacked it.
+	shownBy, behind []state.BrokerID
+	// isDisputed means that the brokers' last answers about the task's topic differed from each other.
+	isDisputed bool
+}
+
+func newLagWatch(s *session.Session, job *step.Job) *lagWatch {
+	return &lagWatch{
+		session:     s,
+		isThrottled: job.Limits.BytesPerSecond > 0,
+		watched:     map[*step.Task]*sightings{},
+		askAgain:    map[state.BrokerID]time.Time{},
+	}
+}
+
+// watch starts or continues to watch a task. If its kind has asked single brokers, it notes their answers.
+func (w *lagWatch) watch(t *step.Task, answers *step.Answers) *sightings {
+	seen := w.watched[t]
+	if seen == nil {
+		seen = &sightings{since: w.session.View.At}
+		w.watched[t] = seen
+	}
+	if answers != nil {
+		w.note(t, answers)
+	}
+	return seen
+}
+
+func (w *lagWatch) note(t *step.Task, answers *step.Answers) {
+	seen := w.watched[t]
+	if t.Late && state.CountWithout(answers.ShownBy, seen.shownBy) > 0 {
+		w.progress = w.session.View.At
+	}
+	seen.shownBy = state.Union(seen.shownBy, answers.ShownBy...)
+	seen.behind = answers.Behind
+	seen.asked = w.session.View.At
+}
+
+// isUndone reports whether a broker that has shown the write no longer does.
+func (s *sightings) isUndone() bool { return state.CountWithout(s.behind, s.shownBy) < len(s.behind) }
+
+// isOverdue reports whether a wait that began at the given time has gone without progress for too long.
+func (w *lagWatch) isOverdue(since time.Time) bool {
+	return w.session.View.At.Sub(session.Latest(since, w.progress)) >= state.LagTimeout
+}
+
+// whyNotVerified returns the failure of a task whose write is overdue. otherCause can be "".
+func whyNotVerified(seen *sightings, otherCause string) string {
+	who := "the brokers"
+	if len(seen.behind) > 0 {
+		who = phrase.Brokers(slices.Sorted(slices.Values(seen.behind)))
+	}
+	why := fmt.Sprintf("not verified. Kafka accepted the request, but %s did not show it within %s",
+		who, phrase.Round(state.LagTimeout))
+	if otherCause != "" {
+		why += ". " + otherCause
+	}
+	return why
+}
+
+// update sums up a round's checks, and makes the late tasks wait at the gate.
+func (w *lagWatch) update(tasks []*step.Task) {
+	now := w.session.View.At
+	maps.DeleteFunc(w.watched, func(t *step.Task, _ *sightings) bool {
+		return t.Finished() || (t.Status == step.Pending && t.MismatchSince.IsZero())
+	})
+	w.behind = nil
+	w.blocker = nil
+	if len(w.watched) == 0 {
+		return
+	}
+	unseen := lists.Filter(tasks, w.isUnseen)
+	if len(unseen) == 0 {
+		return
+	}
+	for _, t := range unseen {
+		w.behind = state.Union(w.behind, w.watched[t].behind...)
+	}
+	slices.Sort(w.behind)
+	w.blocker = event.MetadataBlocker(w.behind, "the "+describeTasks(unseen))
+	for _, t := range unseen {
+		// A copy cannot advance before its receiver has learned of it, so that is no stall.
+		if t.Late || (t.Blocker != nil && t.Blocker.Gate != event.PauseGate) {
+			t.WaitFor(w.blocker, now)
+		}
+	}
+}
+
+// isUnseen reports whether a task is late, or is in progress although some brokers are late to learn of it.
+func (w *lagWatch) isUnseen(t *step.Task) bool {
+	seen := w.watched[t]
+	if seen == nil || t.Late {
+		return seen != nil
+	}
+	isLate := len(seen.behind) > 0 && seen.asked.Sub(seen.since) >= session.LateAfter
+	return isLate && t.Seen == step.StageInProgress && !w.isOverdue(seen.since)
+}
+
+// gate closes for a task that would give more work to a broker that is behind, unless the task is urgent.
+func (w *lagWatch) gate(t *step.Task) *event.Blocker {
+	kind, isPlacer := t.Kind.(step.Placer)
+	if len(w.behind) == 0 || !isPlacer || t.IsUrgent() {
+		return nil
+	}
+	if receivers := kind.Receivers(t); state.CountWithout(receivers, w.behind) < len(receivers) {
+		return w.blocker
+	}
+	return nil
+}
+
+// askBrokers asks single brokers about the watched tasks, for the next round. While all tasks go as planned, it only
+// looks for a witness: one broker that shows the new copies, and so can later prove that they were cancelled.
+func (w *lagWatch) askBrokers() {
+	if len(w.watched) == 0 {
+		return
+	}
+	some := w.session.SomeBrokers()
+	witness := some[:min(len(some), 1)]
+	asked := map[*step.Task][]state.BrokerID{}
+	topics := map[state.BrokerID][]string{}
+	for t := range w.watched {
+		asked[t] = w.brokersToAsk(t, witness)
+		for _, id := range asked[t] {
+			topics[id] = append(topics[id], t.Topic)
+		}
+	}
+	metadata := w.read(topics)
+	for t, brokers := range asked {
+		answering := lists.Filter(brokers, func(id state.BrokerID) bool { return metadata[id] != nil })
+		w.watched[t].isDisputed = slices.ContainsFunc(answering, func(id state.BrokerID) bool {
+			return !showSame(t, metadata[id], metadata[answering[0]])
+		})
+		kind, isPlacer := t.Kind.(step.Placer)
+		if !isPlacer || t.Status != step.Submitted {
+			continue
+		}
+		var answers step.Answers
+		for _, id := range answering {
+			topic := metadata[id].Topic(t.Topic)
+			answers.Add(id, topic != nil && kind.IsShown(t, topic))
+		}
+		w.note(t, &answers)
+	}
+}
+
+// brokersToAsk returns the brokers whose metadata can tell more about a task.
+func (w *lagWatch) brokersToAsk(t *step.Task, witness []state.BrokerID) []state.BrokerID {
+	v, seen := w.session.View, w.watched[t]
+	kind, isPlacer := t.Kind.(step.Placer)
+	_, isCopier := t.Kind.(step.Copier)
+	switch {
+	case t.Topic == "", t.Step == nil:
+		return nil
+	case t.Seen == step.StageConflict, t.Seen == step.StageAltered, isPlacer && t.Late:
+		return v.LiveBrokers()
+	case !isPlacer, !isCopier, len(kind.Receivers(t)) == 0, w.isOverdue(seen.since):
+		return nil
+	case w.isUnseen(t):
+		return state.Without(v.LiveBrokers(), seen.shownBy)
+	}
+	var brokers []state.BrokerID
+	if !w.isThrottled {
+		brokers = v.Live(state.Without(kind.Receivers(t), seen.shownBy))
+	}
+	if len(v.Live(seen.shownBy)) == 0 {
+		brokers = state.Union(brokers, witness...)
+	}
+	return brokers
+}
+
+// read asks each broker for its own metadata of some topics.
+func (w *lagWatch) read(topics map[state.BrokerID][]string) map[state.BrokerID]*state.Snapshot {
+	now := w.session.Clock.Now()
+	maps.DeleteFunc(topics, func(id state.BrokerID, _ []string) bool { return now.Before(w.askAgain[id]) })
+	metadata := metadataOfEach(w.session, topics)
+	for id := range topics {
+		if metadata[id] == nil {
+			w.askAgain[id] = now.Add(session.RepeatEvery)
+		}
+	}
+	return metadata
+}
+
+// metadataOfEach asks each broker for its own metadata of the given topics, or of all topics for nil. A broker that
+// does not answer is missing from the result.
+func metadataOfEach(s *session.Session, topics map[state.BrokerID][]string) map[state.BrokerID]*state.Snapshot {
+	metadata := map[state.BrokerID]*state.Snapshot{}
+	var mu sync.Mutex
+	var readers errgroup.Group
+	readers.SetLimit(session.ParallelReads)
+	for id, names := range topics {
+		readers.Go(func() error {
+			unique := slices.Compact(slices.Sorted(slices.Values(names)))
+			answers := s.Cluster.MetadataFromTwo(s.ReadCtx, []state.BrokerID{id}, unique)
+			mu.Lock()
+			defer mu.Unlock()
+			if len(answers) > 0 {
+				metadata[id] = answers[0]
+			}
+			return nil
+		})
+	}
+	_ = readers.Wait() // No reader returns an error.
+	return metadata
+}
+
+// showSame reports whether two brokers agree on the topic of a task, and on the replicas of its partition.
+func showSame(t *step.Task, a, b *state.Snapshot) bool {
+	first, second := a.Topic(t.Topic), b.Topic(t.Topic)
+	if first == nil || second == nil {
+		return first == second
+	}
+	if first.HasDifferentID(second) || len(first.Partitions) != len(second.Partitions) {
+		return false
+	}
+	return !slices.ContainsFunc(step.PartitionsOf([]*step.Task{t}), func(tp state.TopicPartition) bool {
+		return a.Partition(tp) != nil && !slices.Equal(a.Partition(tp).Replicas, b.Partition(tp).Replicas)
+	})
+}

@@ -1,0 +1,211 @@
+package apply_test
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"ballast/apply"
+	"ballast/apply/event"
+	"ballast/apply/journal"
+	"ballast/config"
+	"ballast/planner/plans"
+	"ballast/state"
+	"ballast/state/sandbox"
+	"ballast/test/checker/harness"
+)
+
+const longLag = 50 * time.Second
+
+// withLag runs a test on simulated time, in a cluster whose brokers all show each change late.
+func withLag(t *testing.T, lag time.Duration, topics []state.Topic, test func(l *lab)) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		test(newLabWith(t, func(o *sandbox.Options) {
+			simulated(o)
+			o.MetadataLag = lag
+			o.Snapshot.Access = &state.Access{Authorizer: true}
+		}, topics...))
+	})
+}
+
+// impatient returns a configuration whose own timeouts are far shorter than longLag.
+func impatient(topics ...config.Topic) *config.Desired {
+	d := desiredState(10*mb, topics...)
+	d.Apply.GateTimeout, d.Apply.StallTimeout, d.Apply.GateSettle = 8, 12, 1
+	return d
+}
+
+func (l *lab) expectNoBlame() {
+	l.Helper()
+	for _, blame := range []string{"omebody", "omething", "another tool"} {
+		if strings.Contains(l.eventLog(), blame) {
+			l.Errorf("the run says %q, although nobody else has changed anything\n%s", blame, l.eventLog())
+		}
+	}
+}
+
+// firstRequest returns how long after the first event the cluster got the first request of a kind.
+func (l *lab) firstRequest(key kmsg.Key) time.Duration {
+	l.Helper()
+	requests := l.Requests(key.Int16())
+	if len(requests) == 0 {
+		l.Fatalf("no %s was sent\n%s", key.Name(), l.eventLog())
+	}
+	return requests[0].At.Sub(l.events[0].At)
+}
+
+func TestEveryKindOfWriteIsWaitedFor(t *testing.T) {
+	t.Parallel()
+	configured := pinnedTopic("orders", list(1, 3))
+	configured.Config["segment.ms"] = "3600000"
+	for name, edit := range map[string]func(*config.Desired){
+		"a topic":      func(d *config.Desired) { d.Topics = []config.Topic{declaredTopic("new", 3, 2)} },
+		"partitions":   func(d *config.Desired) { d.Topics = []config.Topic{declaredTopic("orders", 3, 2)} },
+		"a config":     func(d *config.Desired) { d.Topics = []config.Topic{configured} },
+		"a deletion":   func(d *config.Desired) { d.Absent = []config.AbsentTopic{{Name: "empty"}} },
+		"a new factor": func(d *config.Desired) { d.Topics = []config.Topic{declaredTopic("orders", 1, 3)} },
+		"a new leader": func(d *config.Desired) { d.Topics = []config.Topic{pinnedTopic("orders", list(3, 1))} },
+		"a drain": func(d *config.Desired) {
+			d.Brokers, d.Unmanaged.Replicas = []config.Broker{{ID: 1, Drain: true}}, config.UnmanagedDrain
+		},
+	} {
+		for who, late := range map[string][]state.BrokerID{"all": list(1, 2, 3, 4, 5, 6), "most": list(1, 3, 4, 5, 6)} {
+			t.Run(name+"/"+who, func(t *testing.T) {
+				topics := []state.Topic{liveTopic("empty", 0, list(2)), liveTopic("orders", 20*mb, list(1, 3))}
+				withLag(t, 0, topics, func(l *lab) {
+					for _, id := range late {
+						l.must(l.DelayMetadata(id, longLag))
+					}
+					d := impatient()
+					edit(d)
+					res := l.expectDone(l.plan(d))
+					l.expectNoBlame()
+					if who == "all" && res.Waits[event.MetadataGate] == 0 {
+						l.Errorf("the run does not say that it waits at the gate metadata\n%s", l.eventLog())
+					}
+					l.letBrokersCatchUp()
+					l.expectConverged(d, "")
+				})
+			})
+		}
+	}
+}
+
+func TestAWriteThatNeverShowsIsNotVerified(t *testing.T) {
+	withLag(t, time.Hour, nil, func(l *lab) {
+		res := l.expectStopped(l.plan(impatient(declaredTopic("new", 1, 2))))
+		l.expectMessage(`Gave up on topic "new": not verified`)
+		l.expectNoBlame()
+		if waits := len(l.messages(event.GateWaiting)); waits < 4 || waits > 5 || res.Elapsed > 125 {
+			l.Errorf("want a line every 30 seconds for two minutes, got\n%s", l.eventLog())
+		}
+	})
+}
+
+func TestNoMoreTopicsAreSentThanTheBrokersKeepUpWith(t *testing.T) {
+	withLag(t, 10*time.Second, nil, func(l *lab) {
+		d := impatient()
+		for i := range 3 {
+			d.Topics = append(d.Topics, declaredTopic(fmt.Sprint("t", i), 700, 1))
+		}
+		l.expectDone(l.plan(d))
+		requests := l.Writes()
+		if len(requests) != 2 || requests[1].At.Sub(requests[0].At) < 10*time.Second {
+			l.Errorf("want a second batch once the first is visible, got %d requests\n%s", len(requests), l.eventLog())
+		}
+	})
+}
+
+func TestABrokerThatIsBehindHoldsOnlyItsOwnMoves(t *testing.T) {
+	topics := []state.Topic{liveTopic("first", 10_000*mb, list(1)), liveTopic("same", 10*mb, list(2), list(2))}
+	withLag(t, 0, topics, func(l *lab) {
+		l.must(l.DelayMetadata(4, longLag))
+		l.StallMove("first", 0)
+		d := desiredState(0, pinnedTopic("first", list(4)), pinnedTopic("same", list(4), list(5)))
+		d.Apply.Elections = config.Elections{Count: 1, Every: 10}
+		l.after(time.Minute, func() { l.ResumeMove("first", 0) })
+		l.expectDone(l.plan(d))
+		l.expectMessage("broker 4 does not yet show the move of")
+		var starts []time.Duration
+		for _, e := range l.events {
+			if e.Kind == event.Submitted {
+				starts = append(starts, e.At.Sub(l.events[0].At))
+			}
+		}
+		if len(starts) != 3 || starts[1] >= longLag || starts[2] < longLag {
+			l.Errorf("want only the second move to broker 4 to wait for it, got starts after %v\n%s", starts, l.eventLog())
+		}
+	})
+}
+
+func TestACancelByAnotherToolIsNoticedDespiteALag(t *testing.T) {
+	withLag(t, longLag, []state.Topic{liveTopic("orders", 200*mb, list(1, 3))}, func(l *lab) {
+		l.once(copying, func() { l.after(5*time.Second, func() { l.must(l.ForeignReassignment("orders", 0)) }) })
+		l.expectStopped(l.plan(impatient(pinnedTopic("orders", list(1, 5)))))
+		l.expectMessage("another tool has cancelled its move")
+		if left := l.throttles(); left != "" {
+			l.Errorf("throttles are left: %s", left)
+		}
+	})
+}
+
+func TestARepairOfRefusedWritesDoesNotWaitForALag(t *testing.T) {
+	orders := withOverride(liveTopic("orders", 20*mb, list(1, 3)), state.MinISRConfig, "2")
+	withLag(t, longLag, []state.Topic{orders}, func(l *lab) {
+		l.must(l.StopBroker(3))
+		l.letBrokersCatchUp()
+		repaired := pinnedTopic("orders", list(1, 5))
+		repaired.Config[state.MinISRConfig] = "2"
+		repaired.Config["segment.ms"] = "3600000"
+		l.expectDone(l.plan(impatient(repaired)))
+		if after := l.firstRequest(kmsg.AlterPartitionAssignments); after > 10*time.Second {
+			l.Errorf("the repair started after %s, want at most 10s\n%s", after, l.eventLog())
+		}
+		l.expectMessage("brokers do not show it yet")
+	})
+}
+
+func TestAPauseAndACancelWriteAtOnceAndWaitForTheBrokers(t *testing.T) {
+	withLag(t, longLag, []state.Topic{liveTopic("orders", 9000*mb, list(1, 3))}, func(l *lab) {
+		l.applyInterrupted(l.plan(impatient(pinnedTopic("orders", list(3, 5)))))
+		l.ForgetRequests()
+		began := l.clock.Now()
+		l.journal(func(j *journal.Journal) {
+			res, err := harness.Pause(l.Context(), l.checker, l.env(j), time.Hour)
+			if err != nil || res.Exit != apply.ExitDone || l.Writes()[0].At.Sub(began) > 5*time.Second {
+				l.Errorf("pause: got %+v, %v, want a write at once, and exit 0\n%s", res, err, l.eventLog())
+			}
+		})
+		l.journal(func(j *journal.Journal) {
+			res, err := harness.Cancel(l.Context(), l.checker, l.env(j), false)
+			if err != nil || res.Exit != apply.ExitDone || len(res.Canceled) != 1 {
+				l.Errorf("cancel: got %+v, %v, want one cancelled move, and exit 0\n%s", res, err, l.eventLog())
+			}
+		})
+		l.expectNoBlame()
+		if replicas := l.partition("orders", 0).Replicas; !slices.Equal(replicas, list(1, 3)) || l.throttles() != "" {
+			l.Errorf("got the replicas %v and the throttles %q, want [1 3] and none", replicas, l.throttles())
+		}
+	})
+}
+
+func TestTheFinalCheckBlamesNobodyWhileBrokersDisagree(t *testing.T) {
+	withLag(t, 0, []state.Topic{liveTopic("orders", mb, list(1, 3))}, func(l *lab) {
+		configured := pinnedTopic("orders", list(1, 3))
+		configured.Config["segment.ms"] = "3600000"
+		l.configureRun = func(o *apply.Options) {
+			o.AwaitAgreement = func(context.Context, []string) {
+				l.must(l.DelayMetadata(1, time.Hour))
+				l.must(l.ForeignConfig(topicResource("orders"), "segment.ms", nil))
+			}
+		}
+		l.expectVerdict(l.apply(l.plan(impatient(configured))), plans.Unverified, "segment.ms")
+	})
+}

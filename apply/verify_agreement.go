@@ -1,0 +1,106 @@
+package apply
+
+import (
+	"maps"
+	"slices"
+
+	"ballast/apply/internal/session"
+	"ballast/apply/temporary"
+	"ballast/internal/lists"
+	"ballast/planner/plans"
+	"ballast/state"
+)
+
+// Some broker has shown each step that has succeeded. If all brokers now lack its result, so does that broker, and
+// somebody has undone the step. If the brokers disagree, some of them may only be behind.
+
+// brokersDisagree reports whether the brokers that answer differ in what they show of the given entries.
+func brokersDisagree(s *session.Session, plan *plans.Plan, entries []plans.Unmet) bool {
+	isListed := lists.Set(lists.Map(entries, func(u plans.Unmet) plans.Address { return u.Address }))
+	var topics []string
+	var configs []temporary.Key
+	var values []*plans.ValueChange
+	var acls []state.ACL
+	for e := range plan.Edits() {
+		switch {
+		case !isListed[e.Address]:
+		case e.Config != nil:
+			topics = append(topics, e.Topic())
+			configs = append(configs, temporary.TopicKey(e.Topic(), e.Item))
+		case e.Change != nil:
+			topics = append(topics, e.Topic())
+		case e.Value != nil:
+			values = append(values, e.Values)
+		case e.ACL != nil:
+			acls = append(acls, *e.ACL)
+		}
+	}
+	// A drain concerns the replicas of all topics.
+	hasDrain := slices.ContainsFunc(entries, func(u plans.Unmet) bool { return u.Field == plans.FieldDrain })
+	switch {
+	case hasDrain && disagreeOnReplicas(s, nil):
+		return true
+	case !hasDrain && len(topics) > 0 && disagreeOnReplicas(s, topics):
+		return true
+	}
+	return disagreeOnConfigs(s, configs) || disagreeOnACLs(s, acls) || disagreeOnValues(s, slices.Compact(values))
+}
+
+// disagreeOnReplicas compares the partitions and replicas of the named topics, or of all topics for nil.
+func disagreeOnReplicas(s *session.Session, topics []string) bool {
+	samePartition := func(a, b state.Partition) bool { return slices.Equal(a.Replicas, b.Replicas) }
+	sameTopic := func(a, b state.Topic) bool {
+		return a.Name == b.Name && !a.HasDifferentID(&b) && slices.EqualFunc(a.Partitions, b.Partitions, samePartition)
+	}
+	read := func(id state.BrokerID) ([]state.Topic, bool) {
+		answer := metadataOfEach(s, map[state.BrokerID][]string{id: topics})[id]
+		if answer == nil {
+			return nil, false
+		}
+		return answer.Topics, true
+	}
+	return answersDiffer(s, read, func(a, b []state.Topic) bool { return slices.EqualFunc(a, b, sameTopic) })
+}
+
+func disagreeOnConfigs(s *session.Session, keys []temporary.Key) bool {
+	ask := map[temporary.Key][]state.BrokerID{}
+	for _, key := range keys {
+		ask[key] = s.View.LiveBrokers()
+	}
+	shown, _ := s.ReadConfigs(keys, ask) // The caller notices by itself if the run must stop.
+	return slices.ContainsFunc(keys, func(key temporary.Key) bool { return shown[key].IsDisputed() })
+}
+
+func disagreeOnACLs(s *session.Session, acls []state.ACL) bool {
+	readAbsent := func(id state.BrokerID) ([]state.ACL, bool) {
+		live, err := s.Cluster.ACLsFrom(s.ReadCtx, id)
+		return state.ACLsWithout(acls, live), err == nil
+	}
+	return len(acls) > 0 && answersDiffer(s, readAbsent, slices.Equal)
+}
+
+func disagreeOnValues(s *session.Session, changes []*plans.ValueChange) bool {
+	return slices.ContainsFunc(changes, func(c *plans.ValueChange) bool {
+		read := func(id state.BrokerID) (map[string]string, bool) {
+			entities, err := s.Cluster.ValuesFrom(s.ReadCtx, id, c.Kind())
+			return entities[c.Name], err == nil
+		}
+		return answersDiffer(s, read, maps.Equal)
+	})
+}
+
+// answersDiffer asks one live broker after another, until two answers differ. The function read returns false if a
+// broker gives no answer.
+func answersDiffer[T any](s *session.Session, read func(state.BrokerID) (T, bool), same func(a, b T) bool) bool {
+	var first *T
+	for _, id := range s.View.LiveBrokers() {
+		switch answer, ok := read(id); {
+		case !ok:
+		case first == nil:
+			first = &answer
+		case !same(*first, answer):
+			return true
+		}
+	}
+	return false
+}
