@@ -271,7 +271,7 @@ func (b *balancer) isWorthwhile(start checkpoint) bool {
 	excess := b.excess()
 	totalGain := start.excess.sum() - excess.sum()
 	for _, m := range b.Balance.Measures {
-		if !b.triggered[m] {
+		if !b.triggered[m] || !b.justifiesCopies(start, m) {
 			continue
 		}
 		gain := min(totalGain, start.excess[m]-excess[m])
@@ -281,15 +281,31 @@ func (b *balancer) isWorthwhile(start checkpoint) bool {
 		// The total excess can stay high because of a broker that no step helps. That must not hide a
 		// large gain on another broker.
 		large := b.Balance.Tolerance
-		gainsMuch := func(broker int16) bool {
-			c := &b.constraints[broker][m]
-			return c.distance(start.constraints[broker][m].load)-c.distance(c.load) >= large
-		}
-		if gain >= large*importance[m] && slices.ContainsFunc(b.usable, gainsMuch) {
+		if gain >= large*importance[m] && b.largestGain(start, m) >= large {
 			return true
 		}
 	}
 	return false
+}
+
+// justifiesCopies reports whether some broker has gained enough in a measure for the copies since a checkpoint. Gains
+// of a point or two can add up over many brokers, but help none of them. The gain must also be at least the fraction of
+// the cluster's data that is copied.
+func (b *balancer) justifiesCopies(start checkpoint, m Measure) bool {
+	// noticeable is a fraction of the tolerance.
+	const noticeable = 0.25
+	copied := float64(b.spent-start.spent) / max(1, b.totalLoad()[DiskUse])
+	return copied <= 0 || b.largestGain(start, m) >= max(noticeable*b.Balance.Tolerance, copied)
+}
+
+// largestGain returns the most by which a broker has come closer to its band since a checkpoint, as a fraction of its
+// share.
+func (b *balancer) largestGain(start checkpoint, m Measure) (largest float64) {
+	for _, broker := range b.usable {
+		c := &b.constraints[broker][m]
+		largest = max(largest, c.distance(start.constraints[broker][m].load)-c.distance(c.load))
+	}
+	return largest
 }
 
 // isCloserToLimits reports whether the loads are now closer to a checkpoint's limits, in total, than at the checkpoint.

@@ -786,3 +786,18 @@ func TestAHotPartitionCausesOnlyCopiesThatRelieveItsBroker(t *testing.T) {
 		})
 	}
 }
+
+// Two brokers are 12.5 % from their share of writes. Each copy gains half a point, but only a few fit.
+func TestABalanceCopiesNothingForAPointOrTwo(t *testing.T) {
+	for free, wantCopies := range map[int64]bool{4e9: false, 6e9: true} {
+		partitions := slices.Concat(gigabytesOn(225, 0), gigabytesOn(175, 1))
+		for i := range partitions {
+			partitions[i].WriteRate = 1e6
+		}
+		p := balancing(NetworkIn, []int16{0, 0}, partitions...)
+		p.Brokers[1].Disk = &Disk{Free: free}
+		if s := Solve(p); (s.Copies > 0) != wantCopies {
+			t.Errorf("with %d free bytes, %d replicas are copied, want any copies: %t", free, s.Copies, wantCopies)
+		}
+	}
+}
