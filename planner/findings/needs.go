@@ -50,6 +50,9 @@ var configCodes = map[string][]string{
 // NeedsOf returns the facts that a plan's findings need, whether or not the snapshot already has them.
 func NeedsOf(d *config.Desired, s *state.Snapshot, p *plans.Plan) Needs {
 	n := Needs{ofAll: diag.Needs(clusterCodes(d, p)...), byTopic: map[string]diag.Facts{}}
+	if promotesByTraffic(p) {
+		n.ofAll |= diag.Traffic | diag.Groups
+	}
 	inheritance := state.NewInheritance(s)
 	forecastsDisks := false
 	add := func(c *plans.Change) {
@@ -86,6 +89,16 @@ func NeedsOf(d *config.Desired, s *state.Snapshot, p *plans.Plan) Needs {
 		}
 	}
 	return n
+}
+
+// promotesByTraffic reports whether a plan ends a demotion, and has the time to measure the traffic that it should even
+// out. It has none if it also demotes a broker, which is urgent.
+func promotesByTraffic(p *plans.Plan) bool {
+	endsDemotion := func(c plans.Change) bool {
+		return slices.ContainsFunc(c.Assignments, func(a plans.Assignment) bool { return a.EndsDemotion() })
+	}
+	demotes := func(s plans.Step) bool { return s.Kind == plans.Demote }
+	return slices.ContainsFunc(p.Changes, endsDemotion) && !slices.ContainsFunc(p.Steps, demotes)
 }
 
 // clusterCodes returns the codes of the findings that a plan can cause for topics that it does not change.

@@ -1,10 +1,13 @@
 package placement
 
-import "slices"
+import (
+	"cmp"
+	"slices"
+)
 
 // This file ends a demotion: a Promoted broker gets its share of the first and of the second places in its replica
-// lists. Kafka does not remember the earlier order, so the broker can get other partitions than it had. Nothing is
-// copied.
+// lists. Kafka does not remember the earlier order, so the broker can get other partitions than it had. It gets its
+// share of the traffic, too, if the rates are known. Nothing is copied.
 
 // These are the places in a replica list that a promotion changes: the preferred leader and its successor.
 const (
@@ -40,6 +43,7 @@ func (m *model) promote(place int, lists []int16) {
 	}
 	r := &promoter{model: m, place: place, lists: lists, counts: map[int][]int32{}}
 	r.share, r.surplus = make([]float64, len(m.Brokers)), make([]float64, len(m.Brokers))
+	r.sent = make([]float64, len(m.Brokers))
 	candidates := make([][]*partition, len(m.Brokers))
 	for _, i := range permutation(len(m.partitions), 0) {
 		p := &m.partitions[i]
@@ -62,9 +66,15 @@ func (m *model) promote(place int, lists []int16) {
 		r.handOver(candidates[b], b, r.ruleAsks)
 	}
 	for b := range int16(len(m.Brokers)) {
-		if r.surplus[b] < (promoteBelow-1)*r.share[b] {
-			r.handOver(candidates[b], b, r.evensShares)
+		if r.surplus[b] >= (promoteBelow-1)*r.share[b] {
+			continue
 		}
+		if place == firstPlace {
+			// Busy partitions even out the traffic. The quietest ones then make up the number.
+			slices.SortStableFunc(candidates[b], func(x, y *partition) int { return cmp.Compare(x.sends(), y.sends()) })
+			r.handOverTraffic(candidates[b], b)
+		}
+		r.handOver(candidates[b], b, r.evensShares)
 	}
 }
 
@@ -82,6 +92,8 @@ type promoter struct {
 	// share is the number of lists in which each broker should have the place. A list with three peers adds a third to
 	// each peer's share. surplus is the actual number minus the share. Both ignore topics with BalancesLeaders.
 	share, surplus []float64
+	// sent is the outgoing traffic of the partitions in which each broker has the place, in bytes per second.
+	sent []float64
 	// counts is the cache of countsOf.
 	counts map[int][]int32
 }
@@ -115,6 +127,7 @@ func (r *promoter) countsOf(p *partition) []int32 {
 // hold adds n to the counts of the broker that has the place in a partition's list.
 func (r *promoter) hold(p *partition, n int32) {
 	r.countsOf(p)[r.holder(p)] += n
+	r.sent[r.holder(p)] += float64(n) * p.sends()
 	if !p.topic.BalancesLeaders {
 		r.surplus[r.holder(p)] += float64(n)
 	}
@@ -142,6 +155,46 @@ func (r *promoter) evensShares(p *partition, b int16) bool {
 	isShort := r.surplus[b] < -1+roundingError
 	keepsTopicEven := r.place == secondPlace || r.gain(p, b) >= 0
 	return !p.topic.BalancesLeaders && isShort && r.surplus[r.holder(p)] > roundingError && keepsTopicEven
+}
+
+// sends returns the bytes per second that the leader of a partition sends.
+func (p *partition) sends() float64 { return p.loadWith(len(p.brokers))[NetworkOut] }
+
+// evensTraffic reports whether two brokers send clearly more equal amounts if b takes a partition from its leader.
+func (r *promoter) evensTraffic(p *partition, b int16) bool {
+	const clearlyLess = 0.95
+	from := r.holder(p)
+	isBusy := p.sends() > 0 && r.sent[from] > negligibleRate
+	return isBusy && (r.sent[b]+p.sends())/r.weight(b) < clearlyLess*r.sent[from]/r.weight(from)
+}
+
+// handOverTraffic makes broker b the leader of partitions as long as that evens out both counts and traffic. It always
+// tries the busiest partition of the busiest broker next. The partitions must be sorted with the quietest first.
+func (r *promoter) handOverTraffic(partitions []*partition, b int16) {
+	ledBy := make([][]*partition, len(r.Brokers))
+	var leaders []int16
+	for _, p := range partitions {
+		from := r.holder(p)
+		if from == b || p.sends() == 0 {
+			continue
+		}
+		if ledBy[from] == nil {
+			leaders = append(leaders, from)
+		}
+		ledBy[from] = append(ledBy[from], p)
+	}
+	byTraffic := func(x, y int16) int { return cmp.Compare(r.sent[x]/r.weight(x), r.sent[y]/r.weight(y)) }
+	for len(leaders) > 0 {
+		from := slices.MaxFunc(leaders, byTraffic)
+		last := len(ledBy[from]) - 1
+		if p := ledBy[from][last]; r.evensShares(p, b) && r.evensTraffic(p, b) {
+			r.give(p, b)
+		}
+		ledBy[from] = ledBy[from][:last]
+		if last == 0 {
+			leaders = slices.DeleteFunc(leaders, func(leader int16) bool { return leader == from })
+		}
+	}
 }
 
 // handOver gives broker b the place in each partition for which a condition holds. It goes through the
