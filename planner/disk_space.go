@@ -28,6 +28,7 @@ func placementDisk(c *clusterModel, b *brokerModel, use diskUse, l *layout) *pla
 	if l != nil {
 		l.Place() // The replicas of draining log dirs get their space first.
 		disk.LogDirs = lists.Map(l.OpenDirs(), (*logdirs.Dir).FreeAtEnd)
+		disk.LogDirCapacities = lists.Map(l.OpenDirs(), func(d *logdirs.Dir) int64 { return d.Total })
 	}
 	disk.Cordoned = b.cordonedCapacity()
 	if c.config.Balance.Uses(config.ByDisk) {

@@ -23,7 +23,8 @@ func drawEverything(t *rapid.T) (*config.Desired, *state.Snapshot) {
 		s = drawHealthyCluster(t, 3)
 	}
 	d := drawDesired(t, s)
-	if sometimes(t, "disks") {
+	hasDisks := sometimes(t, "disks")
+	if hasDisks {
 		drawDisks(t, s, d)
 	}
 	for i := range s.Brokers {
@@ -38,8 +39,46 @@ func drawEverything(t *rapid.T) (*config.Desired, *state.Snapshot) {
 	if sometimes(t, "ACLs") {
 		drawAccess(t, s, d)
 	}
+	isCordoned := func(b state.Broker) bool { return b.Cordoned }
+	if !hasDisks && !slices.ContainsFunc(s.Brokers, isCordoned) && sometimes(t, "mixed disks") {
+		drawMixedDisks(t, s)
+	}
 	logInput(t, d, s)
 	return d, s
+}
+
+// drawMixedDisks gives each live broker one or two log dirs. They differ in size up to eightfold, and hold enough
+// other data to be between nearly empty and nearly full. It also draws the sizes of the partitions.
+func drawMixedDisks(t *rapid.T, s *state.Snapshot) {
+	for _, p := range s.Partitions {
+		p.Size, p.LogDirs = state.KnownSize(rapid.Int64Range(0, 20).Draw(t, "GB")*gigabyte), nil
+	}
+	for i := range s.Brokers {
+		b := &s.Brokers[i]
+		b.LogDirs = nil
+		if !b.Alive {
+			continue
+		}
+		paths := []string{"/a", "/b"}[:rapid.IntRange(1, 2).Draw(t, "log dirs")]
+		held := map[string]int64{}
+		for _, p := range s.Partitions {
+			if slices.Contains(p.Replicas, b.ID) {
+				path := rapid.SampledFrom(paths).Draw(t, "dir")
+				putReplica(p, b.ID, state.LogDir{Path: path})
+				held[path] += p.Size.Bytes
+			}
+		}
+		for _, path := range paths {
+			percent := rapid.SampledFrom([]int64{10, 40, 60, 80, 90, 94, 97}).Draw(t, "percent full")
+			total := max(rapid.SampledFrom([]int64{250, 500, 2000}).Draw(t, "capacity")*gigabyte, held[path]*100/percent)
+			b.LogDirs = append(b.LogDirs, logDirAt(path, total, percent))
+		}
+	}
+}
+
+// logDirAt returns a log dir of which the given percentage is used.
+func logDirAt(path string, total, percent int64) state.LogDir {
+	return state.LogDir{Path: path, Total: state.KnownSize(total), Usable: state.KnownSize(total - total/100*percent)}
 }
 
 // sometimes draws true in about one of four cases.

@@ -146,7 +146,11 @@ func explainPartition(c *clusterModel, topics []*topicModel, t *topicModel, part
 				continue
 			}
 			a := alternativeOn(c, t, e, id, other)
-			if a.needsNoExtraCopy() { // The broker is allowed and needs no extra copy, so the load has decided.
+			switch spared := sparedBy(c, t, partition, id); {
+			case !a.needsNoExtraCopy():
+			case spared != nil && spared.Broker == other.index:
+				a.Verdict += fmt.Sprintf("its disk would be %.0f %% full", 100*spared.UsedWithCopy)
+			default: // The broker is allowed and needs no extra copy, so the load has decided.
 				a.Verdict += loadIfMoved(id, other.ID)
 			}
 			replica.Others = append(replica.Others, a)
@@ -159,9 +163,20 @@ func explainPartition(c *clusterModel, topics []*topicModel, t *topicModel, part
 
 func (a Alternative) needsNoExtraCopy() bool { return a.Allowed && a.Copies <= 0 }
 
+// sparedBy returns the fuller disk that a partition's copy to a broker spares, or nil.
+func sparedBy(c *clusterModel, t *topicModel, partition int32, receiver state.BrokerID) *placement.SparedDisk {
+	for i, s := range t.spared {
+		if s.Partition == partition && s.Receiver == c.broker(receiver).index {
+			return &t.spared[i]
+		}
+	}
+	return nil
+}
+
 // whyThere says why a replica is on its broker.
 func whyThere(c *clusterModel, t *topicModel, r *ExplainedReplica, partition int32) string {
 	balanced, byBalance := t.balanced[partition]
+	spared := sparedBy(c, t, partition, r.Broker)
 	switch {
 	case t.rules.Partitions[partition].Pin != nil:
 		return "it is pinned there"
@@ -169,6 +184,9 @@ func whyThere(c *clusterModel, t *topicModel, r *ExplainedReplica, partition int
 		return "its broker is down and can come back"
 	case r.Kept:
 		return "it is already there, so nothing has to be copied"
+	case spared != nil:
+		return fmt.Sprintf("its disk has more room: it will be %.0f %% full, and that of broker %d would be %.0f %% full",
+			100*spared.ReceiverUsed, c.brokers[spared.Broker].ID, 100*spared.UsedWithCopy)
 	case byBalance:
 		return "it brings the brokers closer to their share of " + shownMeasure(balanced.Serves).Words()
 	case slices.ContainsFunc(r.Others, Alternative.needsNoExtraCopy):

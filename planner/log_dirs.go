@@ -295,8 +295,14 @@ func recordLayout(c *clusterModel, l *layout, topics []*topicModel, p *plans.Pla
 
 // assignmentOf returns the assignment of a partition that the plan changes.
 func assignmentOf(topics []*topicModel, tp state.TopicPartition) *plans.Assignment {
-	at, _ := slices.BinarySearchFunc(topics, tp.Topic, func(t *topicModel, name string) int { return cmp.Compare(t.name, name) })
-	return topics[at].change.Assignment(tp.Partition)
+	return topicNamed(topics, tp.Topic).change.Assignment(tp.Partition)
+}
+
+// topicNamed returns a topic that the sorted list is known to have.
+func topicNamed(topics []*topicModel, name string) *topicModel {
+	byName := func(t *topicModel, name string) int { return cmp.Compare(t.name, name) }
+	at, _ := slices.BinarySearchFunc(topics, name, byName)
+	return topics[at]
 }
 
 // summarizeLogDirs adds the log dirs to the plan's brokers.
@@ -316,15 +322,22 @@ func summarizeLogDirs(c *clusterModel, layouts []*layout, p *plans.Plan) {
 	}
 }
 
-// findOverflow marks the replicas in draining log dirs that fit into no other log dir of their broker. It runs
-// before placement, which then moves them to other brokers.
+// findOverflow marks the replicas in draining log dirs that fit into no other log dir of their broker, or would
+// overfill one. It runs before placement, which then moves them to other brokers.
 func findOverflow(c *clusterModel, topics []*topicModel) {
+	canLeaveBroker := func(r *logdirs.Replica) bool {
+		t := topicNamed(topics, r.Topic)
+		others := state.Without(c.ids(c.eligible(t.want)), t.live.Partitions[r.Partition].Target())
+		isPinned := t.want != nil && t.want.Replicas.Pin[r.Partition] != nil
+		return t.planned() && !isPinned && len(others) > 0
+	}
 	for _, l := range newLayouts(c, topics, (*brokerModel).drainsLogDir) {
 		if l == nil {
 			continue
 		}
 		l.owner.overflow = map[*state.Partition]bool{}
-		for _, r := range l.Place() {
+		unplaced := l.Place()
+		for _, r := range append(unplaced, l.DropOverfillingMoves(canLeaveBroker)...) {
 			l.owner.overflow[c.snapshot.Partition(r.TopicPartition)] = true
 		}
 	}

@@ -30,8 +30,22 @@ func Make(d *config.Desired, s *state.Snapshot, o Options) *plans.Plan {
 	return p
 }
 
-// makeOnce runs the stages of the planner.
+// makeOnce returns the plan for one set of unmovable topics. If changes that can wait need more disk space than there
+// is, it leaves them out rather than refuse a repair.
 func makeOnce(d *config.Desired, s *state.Snapshot, o Options) *plans.Plan {
+	p, suggested := runStages(d, s, o, postponement{})
+	if len(suggested.addresses) == 0 {
+		return p
+	}
+	if rest, _ := runStages(d, s, o, suggested); !rest.Errored && rest.Summary.ReplicasAdded > 0 {
+		return rest
+	}
+	return p
+}
+
+// runStages runs the stages of the planner, without the postponed changes. It also returns the result of
+// suggestPostponement.
+func runStages(d *config.Desired, s *state.Snapshot, o Options, postponed postponement) (*plans.Plan, postponement) {
 	p := newPlan(d, s, o)
 	r := &diagnostics{}
 	s = withInheritedCopies(d.Cluster.EffectiveSnapshot(s), o.InheritedCopies)
@@ -39,12 +53,12 @@ func makeOnce(d *config.Desired, s *state.Snapshot, o Options) *plans.Plan {
 		s, p.WhatIf = withFutureBrokers(d, s)
 	}
 	scope, unknownTargets := ScopeOf(d, s, o)
-	p.Scope = scope
-	c, topics := newScopedModel(d, s, scope)
+	p.Scope = postponed.narrow(scope, d, s)
+	c, topics := newScopedModel(d, s, p.Scope)
 	c.ours, c.inheritedCopies = o.Ours, o.InheritedCopies
 	findOverflow(c, topics)
 	if !checkCluster(c, r) || !checkSites(c, topics, r) {
-		return finish(p, d, o, r)
+		return finish(p, d, o, r), postponement{}
 	}
 	r.list = append(r.list, unknownTargets...)
 	if o.WhatIf {
@@ -54,20 +68,24 @@ func makeOnce(d *config.Desired, s *state.Snapshot, o Options) *plans.Plan {
 	planAccess(d, s, p, r)
 	if d.Cluster.Hosted {
 		planHosted(c, topics, p, o, r)
-		return finish(p, d, o, r)
+		return finish(p, d, o, r), postponement{}
 	}
 	solution, disks := planTopics(c, topics, p, o, r)
 	planSettings(c, topics, p, o, r)
 	p.Unmet = unmetKeys(c, topics, p)
-	if !o.OnlyEdits {
-		after, sim := planRun(c, topics, p, disks, r)
-		p.Optimality = optimality(c, p.Changes, &p.Summary, solution)
-		estimateRun(c, topics, p, sim)
-		reportOnBrokers(c, topics, p, after, disks, sim, r)
-		checkCompletePlan(c, topics, p, after, o, r)
+	if o.OnlyEdits {
+		addErrorsOf(r, topics)
+		return finish(p, d, o, r), postponement{}
 	}
+	after, sim := planRun(c, topics, p, disks, r)
+	p.Optimality = optimality(c, p.Changes, &p.Summary, solution)
+	estimateRun(c, topics, p, sim)
+	reportOnBrokers(c, topics, p, after, disks, sim, r)
+	checkCompletePlan(c, topics, p, after, o, r)
 	addErrorsOf(r, topics)
-	return finish(p, d, o, r)
+	postponed.report(p, scope, r)
+	finish(p, d, o, r)
+	return p, suggestPostponement(c, topics, p, sim)
 }
 
 // planTopics chooses brokers, leaders and log dirs, and adds the changes of the topics to the plan. Placement knows
@@ -86,7 +104,7 @@ func planTopics(
 		}
 		p.Changes = planChanges(c, topics)
 		disks := placeInLogDirs(c, topics, p, o.OursInLogDir)
-		if attempt < maxAttempts && disks.leaveOutBlocked(c) {
+		if attempt < maxAttempts && disks.leaveOutBlocked(c, topics) {
 			for _, t := range topics {
 				t.after, t.change = nil, nil
 			}
@@ -147,7 +165,7 @@ func reportOnBrokers(c *clusterModel, topics []*topicModel, p *plans.Plan, after
 	forecast := addUsage(c, after, p)
 	summarizeLogDirs(c, disks.layouts, p)
 
-	failDiskFull(c, disks, sim, r)
+	checkDiskSpace(c, disks, sim, r)
 	for i := range c.brokers {
 		checkLogDirBlocks(&c.brokers[i], r)
 	}

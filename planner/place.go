@@ -105,6 +105,7 @@ func acceptPlacement(c *clusterModel, problem *placement.Problem, t *topicModel,
 	t.balanced = s.Balanced
 	t.promoted = s.Promoted
 	t.noSpace = s.NoSpace
+	t.spared = s.Spared
 	if t.planned() && s.Infeasible != nil {
 		rejectInfeasible(c, problem, t, s.Infeasible)
 	}

@@ -49,6 +49,7 @@ func placementFacts(
 		if t.planned() {
 			facts.Topics = append(facts.Topics, topicFacts(c, t))
 			facts.EvensReplicaCounts = facts.EvensReplicaCounts || (t.rules.EvenReplicas && !t.rules.Passive)
+			facts.CopiesByCount = facts.CopiesByCount || (t.rules.EvenReplicas && hasCopies(t))
 			isRestricted = isRestricted || len(t.rules.Eligible) < len(eligible)
 		}
 	}
@@ -60,6 +61,10 @@ func placementFacts(
 		facts.Domains = append(facts.Domains, domain)
 	}
 	return facts
+}
+
+func hasCopies(t *topicModel) bool {
+	return slices.ContainsFunc(t.assignments(), func(a plans.Assignment) bool { return a.Copies() > 0 })
 }
 
 // remainingTopics returns the topics that keep a replica on a broker although it drains.

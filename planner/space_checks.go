@@ -63,8 +63,17 @@ func orderForSpace(c *clusterModel, topics []*topicModel, layouts []*layout) *di
 }
 
 // leaveOutBlocked leaves the blocked moves out of the plan, if they are repairs or serve the balance. Repairs and the
-// balance can be partial. It reports whether the topics must be placed again.
-func (d *diskPlan) leaveOutBlocked(c *clusterModel) (again bool) {
+// balance can be partial. The balance also does without the moves that overfill a log dir. It reports whether the
+// topics must be placed again.
+func (d *diskPlan) leaveOutBlocked(c *clusterModel, topics []*topicModel) (again bool) {
+	for _, dir := range d.overfilled() {
+		for _, r := range dir.copies {
+			if t := topicNamed(topics, r.Topic); r.From == nil && t.balanced[r.Partition].Copies > 0 {
+				t.unbalanced = append(t.unbalanced, r.Partition)
+				again = true
+			}
+		}
+	}
 	for _, m := range d.blocked {
 		switch t, id := m.topic, m.assignment.Partition; {
 		case t.balanced[id].Copies > 0:
@@ -77,25 +86,28 @@ func (d *diskPlan) leaveOutBlocked(c *clusterModel) (again bool) {
 	return again
 }
 
+// diskFull is the code of the error about copies for which a broker has too little space.
+const diskFull = "disk_full"
+
+// checkDiskSpace refuses a plan whose copies do not fit, or leave too little space free.
+func checkDiskSpace(c *clusterModel, disks *diskPlan, sim *simulation, r *diagnostics) {
+	if len(disks.blocked) > 0 {
+		failDiskFull(c, disks, sim, r)
+	} else {
+		checkMinFree(c, disks, sim, r)
+	}
+}
+
 // failDiskFull reports the first broker that lacks the disk space for its copies, even after all other moves have freed
 // space.
 func failDiskFull(c *clusterModel, disks *diskPlan, sim *simulation, r *diagnostics) {
-	if len(disks.blocked) == 0 {
-		return
-	}
 	first := disks.blocked[0]
 	full := disks.layouts[slices.IndexFunc(disks.layouts, func(l *layout) bool { return &l.Broker == first.Disks.BlockedBy })]
 	var bytes int64
 	var names []state.TopicPartition
-	var heldInRack []*topicModel
-	for _, m := range sim.moves {
-		if m.Space() > 0 && slices.Contains(m.To, int32(full.owner.index)) {
-			bytes += m.Space()
-			names = append(names, m.partition())
-			if !slices.Contains(heldInRack, m.topic) && fitsWithoutRackRule(c, disks.layouts, m.topic, m.assignment.Partition, 1) {
-				heldInRack = append(heldInRack, m.topic)
-			}
-		}
+	for _, m := range sim.copiesTo(full.owner) {
+		bytes += m.Space()
+		names = append(names, m.partition())
 	}
 	detail := fmt.Sprintf("%s, but the plan copies %s to it (disk_headroom = %g): %s.",
 		describeFree(spaceOf(c, full.owner), full.use), phrase.Bytes(bytes), full.Headroom, phrase.List("%s", names))
@@ -103,9 +115,27 @@ func failDiskFull(c *clusterModel, disks *diskPlan, sim *simulation, r *diagnost
 		detail += fmt.Sprintf(" A replica must fit into one log dir, and none has %s left for %s.",
 			phrase.Bytes(state.DiskNeeded(first.Space(), full.Headroom)), first.partition())
 	}
+	r.list = append(r.list, diskFullError(c, disks, sim, full.owner, detail))
+}
+
+// diskFullError returns the error about a broker with too little space. It adds advice to the given detail.
+func diskFullError(c *clusterModel, disks *diskPlan, sim *simulation, b *brokerModel, detail string) diag.Diagnostic {
+	var heldInRack []*topicModel
+	for _, m := range sim.copiesTo(b) {
+		isKnown := slices.Contains(heldInRack, m.topic)
+		if !isKnown && fitsWithoutRackRule(c, disks.layouts, m.topic, m.assignment.Partition, 1) {
+			heldInRack = append(heldInRack, m.topic)
+		}
+	}
 	advice, remedies := fewerRacksAdvice(heldInRack)
-	r.fail("disk_full", "", diag.Source{}, fmt.Sprintf("Broker %d has too little disk space for this plan", full.owner.ID),
-		strings.TrimSpace(detail+" Free some space, or allow other brokers. "+advice), remedies...)
+	summary := fmt.Sprintf("Broker %d has too little disk space for this plan", b.ID)
+	detail = strings.TrimSpace(detail + " Free some space, or allow other brokers. " + advice)
+	return newDiagnostic(diag.SeverityError, diskFull, "", diag.Source{}, summary, detail, remedies...)
+}
+
+// copiesTo returns the moves that need space on a broker.
+func (sim *simulation) copiesTo(b *brokerModel) []*move {
+	return lists.Filter(sim.moves, func(m *move) bool { return m.Space() > 0 && slices.Contains(m.To, int32(b.index)) })
 }
 
 // describeFree says how much space a broker has now, and how much data it must still fetch.

@@ -274,6 +274,8 @@ type topicPlacement struct {
 	promoted []int32
 	// noSpace has the indexes of the brokers that lack the disk space for their share of the topic.
 	noSpace []int16
+	// spared has the copies whose broker was chosen because its disk has more room.
+	spared []placement.SparedDisk
 }
 
 // waits reports whether placement has found that a partition must stay as it is for now.

@@ -15,3 +15,19 @@ func LargestCopy(free int64, headroom float64) int64 {
 
 // DiskReserve returns the free bytes below which a disk is nearly full: a tenth of its capacity.
 func DiskReserve(capacity int64) int64 { return capacity / 10 }
+
+// MinFreePercent is the part of a log dir that copies must leave free, unless they are urgent or tiny.
+const MinFreePercent = 5
+
+// MinFree returns MinFreePercent of a capacity, in bytes. It returns 0 for a headroom of 1, with which the user does
+// without any margin.
+func MinFree(capacity int64, headroom float64) int64 {
+	if headroom <= 1 {
+		return 0
+	}
+	return capacity / 100 * MinFreePercent
+}
+
+// TinyGrowth returns the bytes that a disk can receive in one plan without becoming noticeably fuller: 0.5 % of its
+// capacity.
+func TinyGrowth(capacity int64) int64 { return capacity / 200 }

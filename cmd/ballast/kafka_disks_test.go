@@ -18,8 +18,7 @@ import (
 
 const megabyte = 1_000_000
 
-// diskStory is a story on three real brokers with two small disks each. It fills and breaks the disks of
-// broker 3.
+// diskStory is a story on real brokers with small disks. It can fill and break the two disks of broker 3.
 type diskStory struct {
 	*story
 	// first and second are the log dirs of broker 3.
@@ -52,6 +51,43 @@ func TestDisksOnRealKafka(t *testing.T) {
 	if err != nil || records == 0 {
 		t.Errorf("the producer failed: %v", err)
 	}
+}
+
+// Broker 4 has a quarter of the space of the others. All disks start about 20 % full.
+func TestDisksOfSeveralSizesOnRealKafka(t *testing.T) {
+	realkafka.RequireAll(t)
+	s := &diskStory{story: newStoryOn(t, realkafka.Options{Brokers: 4, Racks: 1, Disks: []int64{160 * megabyte}})}
+	if err := s.kafka.ResizeDisk(4, 0, 40*megabyte); err != nil {
+		t.Fatal(err)
+	}
+	s.aHigherFactorKeepsTheDisksClose()
+}
+
+func (s *diskStory) aHigherFactorKeepsTheDisksClose() {
+	lists := slices.Repeat(append(slices.Repeat([][]state.BrokerID{{1}, {2}, {3}}, 4), []state.BrokerID{4}), 4)
+	s.createTopic(state.NewTopic{Name: "orders", Assignments: lists})
+	s.fill("orders", int32(len(lists)), 2*megabyte)
+	s.Logf("the disks start at %.0f %%", s.diskPercents())
+	s.configure(`topic "orders" { replication_factor = 2 }`)
+	s.show("apply", "-auto-approve", "-throttle", "50MB/s")
+	percents := s.diskPercents()
+	s.Logf("the disks end at %.0f %%", percents)
+	if slices.Max(percents)-slices.Min(percents) > 15 {
+		s.Error("the disks are more than 15 points apart")
+	}
+	s.ballast(exitDone, "plan", "-detailed-exitcode")
+}
+
+// diskPercents returns how full the first log dir of each broker is.
+func (s *diskStory) diskPercents() (percents []float64) {
+	now := s.untilSnapshot("all brokers report their log dirs", func(now *state.Snapshot) bool {
+		return !slices.ContainsFunc(now.Brokers, func(b state.Broker) bool { return b.LogDirs == nil })
+	})
+	for _, b := range now.Brokers {
+		dir := b.LogDirs[0]
+		percents = append(percents, 100-100*float64(dir.Usable.Bytes)/float64(dir.Total.Bytes))
+	}
+	return percents
 }
 
 const onBrokers1And3 = `topic "orders" {

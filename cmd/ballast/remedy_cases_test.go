@@ -171,6 +171,14 @@ var remedyCases = []remedyCase{
 		hcl:     inOrders(`replicas { rack_spread = "even" }`) + `broker "4" { drain = true }`,
 		setup:   steps(func(r *remote) { r.must(r.SetDisk(5, 1e8)) }),
 	},
+	{
+		purpose: "To fill the disks anyway", command: "plan",
+		cluster: edits(withSizes("orders", 1e8), func(o *sandbox.Options) {
+			dir := state.LogDir{Path: "/a", Total: state.KnownSize(1e10), Usable: state.KnownSize(5e8)}
+			o.Snapshot.Broker(4).LogDirs = []state.LogDir{dir}
+		}),
+		hcl: inOrders("replication_factor = 4"),
+	},
 	{purpose: "To keep this topic", command: "plan", in: ordersBlock, hcl: inOrders("partitions = 2")},
 	{
 		purpose: "To keep the topic's partitions", command: "plan", in: `topic "__consumer_offsets"`,

@@ -166,6 +166,7 @@ var codes = []Code{
 	{Name: "values_unknown", Kind: Unknown},
 
 	{Name: "awaits_broker", Kind: Limitation, Plural: "wait for a broker that is down"},
+	{Name: "awaits_space", Kind: Limitation},
 	{Name: "awaits_sync", Kind: Limitation, Plural: "wait for replicas that are out of sync"},
 	{Name: "drain_incomplete", Kind: Limitation},
 	{Name: "partial_plan", Kind: Limitation},

@@ -7,7 +7,7 @@ import (
 )
 
 // This file has the facts that the planner reports about the placement that it chose. The rules that turn
-// them into findings are in placement_brokers.go, placement_topics.go and placement_copies.go.
+// them into findings are in the files named placement_*.go.
 
 // placementRules report what a plan leaves undone, and what can slow down its copies.
 var placementRules = []func(p *placedPlan) []Finding{
@@ -17,7 +17,7 @@ var placementRules = []func(p *placedPlan) []Finding{
 	stuckPartitions,
 	incompleteLogDirDrains,
 	unevenLogDirs,
-	unevenBytes,
+	unevenData,
 	unevenForLackOfSpace,
 	smallDomains,
 	misplacedLeaders,
@@ -46,6 +46,8 @@ type Placement struct {
 	BrokersByRack string
 	// EvensReplicaCounts is set if a topic has balance = "topic", and every topic can use every eligible broker.
 	EvensReplicaCounts bool
+	// CopiesByCount is set if a topic with balance = "topic" gets copies, which do not follow the room on the disks.
+	CopiesByCount bool
 	// Disks is the forecast of the disks with the plan.
 	Disks state.DiskForecast
 	// SlowCopies are the partitions whose producers write too fast for the throttle of their copies.

@@ -169,6 +169,16 @@ func (p *placedPlan) brokersWhere(holds func(b *PlacedBroker, row *plans.Broker)
 	return ids
 }
 
+// unevenData returns one finding if a plan leaves the disks far apart, or else the bytes.
+func unevenData(p *placedPlan) []Finding {
+	if found := disksFarApart(p); len(found) > 0 {
+		return found
+	}
+	return unevenBytes(p)
+}
+
+var balanceDisks = diag.Remedy{Purpose: "To balance bytes, too", Declare: `balance { by = ["disk"] }`}
+
 // unevenBytes suggests the balance block if a plan evens out the numbers of replicas, but not their bytes.
 func unevenBytes(p *placedPlan) []Finding {
 	// The emptiest broker can hold this many percent less than the fullest one without a finding.
@@ -188,7 +198,7 @@ func unevenBytes(p *placedPlan) []Finding {
 	}
 	return []Finding{aboutPlan("bytes_uneven", fmt.Sprintf("Brokers will hold between %s and %s", phrase.Bytes(least), phrase.Bytes(most)),
 		"The plan balances the number of replicas.").
-		with(diag.Remedy{Purpose: "To balance bytes, too", Declare: `balance { by = ["disk"] }`})}
+		with(balanceDisks)}
 }
 
 // unevenForLackOfSpace names the topics with balance = "topic" that stay uneven because a broker is too full.

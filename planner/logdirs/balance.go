@@ -128,7 +128,7 @@ func (b *balancer) pick(from, to *Dir, budget int64) (index int, found bool) {
 	// A move can exceed that amount by this factor. At a factor of 2, the two log dirs would only
 	// swap their utilization.
 	const overshoot = 1.8
-	most := min(int64(overshoot*equalizing), state.LargestCopy(to.FreeAtEnd(), b.Headroom), budget)
+	most := min(int64(overshoot*equalizing), state.LargestCopy(to.FreeAtEnd(), b.Headroom), b.aboveMinFree(to), budget)
 	surplus := (from.utilization() - b.mean) * float64(from.Total)
 	deficit := (b.mean - to.utilization()) * float64(to.Total)
 	ideal := min(int64(min(surplus, deficit)), most)

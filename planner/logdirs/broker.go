@@ -105,8 +105,25 @@ func (b *Broker) fits(size int64, d *Dir, free int64) bool {
 	return !d.Closed && (d.Total == 0 || Fits(size, free, b.Headroom))
 }
 
+// aboveMinFree returns the bytes that further copies can take without leaving less than state.MinFree. The result is
+// negative if the log dir already ends with less.
+func (b *Broker) aboveMinFree(d *Dir) int64 {
+	return d.FreeAtEnd() - state.MinFree(d.Total, b.Headroom)
+}
+
+// FreeAfterPlan returns the free bytes once all moves have ended, including those between log dirs.
+func (d *Dir) FreeAfterPlan() int64 { return d.FreeAtEnd() + d.movedToOtherDirs }
+
+// Overfills reports whether the plan makes a log dir noticeably fuller, and leaves it less than state.MinFree.
+func (b *Broker) Overfills(d *Dir) bool {
+	minFree := state.MinFree(d.Total, b.Headroom)
+	growth := d.FreeAtStart() - d.FreeAtEnd() - d.movedToOtherDirs
+	return minFree > 0 && d.FreeAfterPlan() < minFree && growth > state.TinyGrowth(d.Total)
+}
+
 // choose returns the best log dir for a copy, or nil if the copy fits into none. It prefers a log
-// dir that has the space now to one that has it only after other replicas have left.
+// dir that has the space now to one that has it only after other replicas have left. Next it prefers one that keeps
+// state.MinFree.
 func (b *Broker) choose(size int64) *Dir {
 	var now, later []*Dir
 	for _, d := range b.Dirs {
@@ -125,7 +142,8 @@ func (b *Broker) choose(size int64) *Dir {
 		}
 		return used - float64(d.Total)
 	}
-	for _, dirs := range [][]*Dir{now, later} {
+	keepsMinFree := func(d *Dir) bool { return d.Total == 0 || size <= b.aboveMinFree(d) }
+	for _, dirs := range [][]*Dir{lists.Filter(now, keepsMinFree), now, lists.Filter(later, keepsMinFree), later} {
 		if len(dirs) > 0 {
 			return slices.MinFunc(dirs, func(x, y *Dir) int { return cmp.Compare(score(x), score(y)) })
 		}
@@ -154,6 +172,18 @@ func (b *Broker) Place() (unplaced []*Replica) {
 		d.expectedGrowth += max(0, expectedSize-r.Size)
 	}
 	return unplaced
+}
+
+// DropOverfillingMoves drops moves between log dirs, the smallest first, until no log dir is overfilled (see
+// Overfills). It drops only the moves for which canDrop returns true, and returns their replicas. Call Place first.
+func (b *Broker) DropOverfillingMoves(canDrop func(*Replica) bool) (dropped []*Replica) {
+	for _, r := range slices.Backward(b.Replicas) {
+		if r.Moves() && r.Size > 0 && b.Overfills(r.To) && canDrop(r) {
+			r.put(r.From)
+			dropped = append(dropped, r)
+		}
+	}
+	return dropped
 }
 
 // DropMovesWithoutSpace drops the moves between log dirs that do not fit when apply runs them. Apply runs them after

@@ -26,6 +26,7 @@
 //     could stay, the smallest first.
 //  4. level.go makes the choices that are still free: who receives a copy, and which replica is dropped
 //     if several could be. An even topic comes first, and then even bytes and traffic.
+//     level_disks.go then takes copies away from a disk that would end much fuller than the others.
 //  5. leaders.go keeps the preferred leader if it can. Here it cannot, so another min-cost flow
 //     chooses among 2, 3 and 4, for an even number of leaders. level.go breaks ties by traffic.
 //  6. promotion.go gives a broker whose demotion ends its share of the leaders.

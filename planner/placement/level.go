@@ -30,7 +30,10 @@ func (m *model) levelReplicas() {
 			}
 		}
 	}
-	m.level(choices, unitKind{
+	if len(choices) == 0 {
+		return
+	}
+	l := newLeveler(m, choices, unitKind{
 		measures: []Measure{DiskUse, NetworkIn, ReplicaCount},
 		count:    (*topic).countReplicas,
 		totals:   func(t *topic) topicTotals { return t.replicaTotals },
@@ -46,6 +49,8 @@ func (m *model) levelReplicas() {
 		},
 		move: func(u openChoice, to int16) { m.assign(u.partition, slices.Index(u.brokers, *u.broker), to) },
 	})
+	l.level(choices)
+	l.spareFullerDisks(choices)
 }
 
 // isFreeMove reports whether a replica of the placement so far can go to another broker at no cost. A copy can get
@@ -70,8 +75,11 @@ func (l *leaderChooser) levelLeaders() {
 			choices = append(choices, openChoice{partition: p, broker: &p.leader})
 		}
 	}
+	if len(choices) == 0 {
+		return
+	}
 	costOn := func(u openChoice, b int16) int8 { return l.leadCost[int(u.firstSlot)+slices.Index(u.brokers, b)] }
-	l.level(choices, unitKind{
+	leaders := newLeveler(l.model, choices, unitKind{
 		measures: []Measure{NetworkOut, LeaderCount},
 		count:    (*topic).countLeaders,
 		totals:   func(t *topic) topicTotals { return t.leaderTotals },
@@ -81,6 +89,7 @@ func (l *leaderChooser) levelLeaders() {
 		},
 		move: func(u openChoice, to int16) { l.setLeader(u.partition, to) },
 	})
+	leaders.level(choices)
 }
 
 // openChoice is a replica or a leadership that could go to another broker at no extra cost.
@@ -118,16 +127,12 @@ type leveler struct {
 	ofTopic [][]int32
 }
 
-// level evens out the load by changing open choices, which must be sorted by topic. If there are
-// many choices, each tries only a few brokers per round, and different ones in the next round.
-func (m *model) level(choices []openChoice, kind unitKind) {
+// level evens out the load by changing open choices. The list must be sorted by topic, and must not be empty. If there
+// are many choices, each tries only a few brokers per round, and different ones in the next round.
+func (l *leveler) level(choices []openChoice) {
 	const triesPerRound = 200_000
 	const fewestTries = 8
 	const maxRounds = 8
-	if len(choices) == 0 {
-		return
-	}
-	l := newLeveler(m, kind, choices)
 	tries := max(fewestTries, triesPerRound/len(choices))
 	for round := range int32(roundsFor(len(choices), maxRounds)) {
 		moved := false
@@ -150,7 +155,7 @@ func roundsFor(n, limit int) int {
 }
 
 // newLeveler computes the load and the share of each broker, and sets the load of each open choice.
-func newLeveler(m *model, kind unitKind, choices []openChoice) *leveler {
+func newLeveler(m *model, choices []openChoice, kind unitKind) *leveler {
 	l := &leveler{
 		model:    m,
 		unitKind: kind,

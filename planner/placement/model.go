@@ -35,6 +35,8 @@ type model struct {
 	disks    []disk
 	// shared counts, for each pair of brokers, the partitions that have a replica on both.
 	shared *pairCounts
+	// redirected lists the copies that went to another broker to spare a fuller disk.
+	redirected []redirectedCopy
 	// knownBounds is the cache of internBounds.
 	knownBounds map[string][]Bound
 }

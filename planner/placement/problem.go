@@ -17,7 +17,7 @@ type Problem struct {
 	Sites  [][]int16
 	Topics []Topic
 	// Headroom is the free space that a copy needs, as a multiple of its size. A value below 1 counts
-	// as 1.
+	// as 1. It also decides whether copies should leave state.MinFree on each log dir.
 	Headroom float64
 	// Balance is nil if replicas move only to meet the rules of their topics.
 	Balance *Balance
@@ -63,6 +63,8 @@ type Disk struct {
 	// LogDirs has the free space of each usable log dir once the moves in flight have ended. It is nil if the
 	// broker has only one log dir.
 	LogDirs []int64
+	// LogDirCapacities has the capacity of each of LogDirs. It is nil if they are unknown.
+	LogDirCapacities []int64
 	// Cordoned is the capacity of cordoned directories, which keep their replicas but get no new
 	// ones. It is not part of Capacity. It still counts toward the broker's share of the data, so
 	// that setting a cordon does not move replicas.
@@ -251,6 +253,18 @@ type TopicSolution struct {
 	// Unrepaired lists the partitions whose repair does not fit on the disks. If any topic has some, the
 	// solution overfills disks. Freeze these partitions, and solve the problem again.
 	Unrepaired []int32
+	// Spared has an entry for each copy whose broker was chosen because its disk has more room.
+	Spared []SparedDisk
+}
+
+// SparedDisk says that a copy goes to Receiver, because it would leave the disk of Broker much fuller than others.
+type SparedDisk struct {
+	Partition        int32
+	Broker, Receiver int16
+	// UsedWithCopy is the fraction of Broker's disk that would be used after the plan if it got the copy.
+	UsedWithCopy float64
+	// ReceiverUsed is the fraction of Receiver's disk that is used after the plan.
+	ReceiverUsed float64
 }
 
 // Balanced says why and how much balancing changed a partition.

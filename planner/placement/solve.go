@@ -31,6 +31,7 @@ func Solve(in *Problem) *Solution {
 		out.Topics[p.topic.index].add(p, list)
 		out.count(m, p, list)
 	}
+	out.addSpared(m)
 	return out
 }
 

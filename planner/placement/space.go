@@ -20,8 +20,37 @@ type disk struct {
 	freeAtEnd int64
 	// arriving is the total size of the copies to the broker.
 	arriving int64
+	// minFree is the state.MinFree of the whole disk.
+	minFree int64
 	// dirs is nil unless the broker has several log dirs.
 	dirs *packing
+	// dirsAboveMinFree is like dirs, without the state.MinFree of each log dir. It is nil if that is 0 or unknown.
+	dirsAboveMinFree *packing
+}
+
+// newDisk returns a disk as it is once the moves in flight have ended.
+func newDisk(in *Disk, headroom float64) disk {
+	d := disk{Disk: in, freeAtEnd: in.Free + in.Released, minFree: state.MinFree(in.Capacity, headroom)}
+	if len(in.LogDirs) > 0 {
+		d.dirs = &packing{free: slices.Clone(in.LogDirs)}
+	}
+	if len(in.LogDirCapacities) > 0 && d.minFree > 0 {
+		d.dirsAboveMinFree = &packing{free: slices.Clone(in.LogDirs)}
+		for i, capacity := range in.LogDirCapacities {
+			d.dirsAboveMinFree.free[i] -= state.MinFree(capacity, headroom)
+		}
+	}
+	return d
+}
+
+// chargeLogDirs is chargeDisk for the log dirs of broker b, which must be the disk's broker.
+func (d *disk) chargeLogDirs(p *Partition, b int16, bytes int64) {
+	if d.dirs != nil {
+		d.dirs.charge(p, b, bytes)
+	}
+	if d.dirsAboveMinFree != nil {
+		d.dirsAboveMinFree.charge(p, b, bytes)
+	}
 }
 
 // fits reports whether a further copy fits on the disk, even if it starts after all other copies.
@@ -42,7 +71,7 @@ type packing struct {
 	overflows bool
 }
 
-// charge is chargeDisk for the log dirs of broker b.
+// charge takes the space for broker b's replica of a partition. Negative bytes give the space back.
 func (k *packing) charge(p *Partition, b int16, bytes int64) {
 	k.left = k.left[:0]
 	if i := slices.IndexFunc(p.LogDirs, func(r ReplicaDir) bool { return r.Broker == b }); i >= 0 {
@@ -104,6 +133,8 @@ const (
 	plentyOfSpace pressure = iota
 	// lowSpace means that less than state.DiskReserve is free once the plan is applied.
 	lowSpace
+	// belowMinFree means that a log dir has less than state.MinFree once the plan is applied.
+	belowMinFree
 	// criticalSpace means that less than criticalPercent is free once the plan is applied.
 	criticalSpace
 	// fullAtPeak means that the copies fit only if other replicas leave first.
@@ -126,19 +157,14 @@ func newDisks(in *Problem) []disk {
 	disks := make([]disk, len(in.Brokers))
 	for b := range disks {
 		if d := in.Brokers[b].Disk; d != nil {
-			disks[b] = disk{Disk: d, freeAtEnd: d.Free + d.Released}
-			if len(d.LogDirs) > 0 {
-				disks[b].dirs = &packing{free: slices.Clone(d.LogDirs)}
-			}
+			disks[b] = newDisk(d, in.Headroom)
 		}
 	}
 	for i := range in.Topics {
 		for j := range in.Topics[i].Partitions {
 			p := &in.Topics[i].Partitions[j]
 			for _, r := range p.LogDirs {
-				if dirs := disks[r.Broker].dirs; dirs != nil {
-					dirs.charge(p, r.Broker, -p.bytes())
-				}
+				disks[r.Broker].chargeLogDirs(p, r.Broker, -p.bytes())
 			}
 			for _, b := range p.Replicas {
 				if p.usesDiskOf(b) {
@@ -162,9 +188,7 @@ func (m *model) chargeDisk(p *partition, b int16, bytes int64) {
 	if !p.wasOn(b) {
 		m.disks[b].arriving += bytes
 	}
-	if dirs := m.disks[b].dirs; dirs != nil {
-		dirs.charge(p.Partition, b, bytes)
-	}
+	m.disks[b].chargeLogDirs(p.Partition, b, bytes)
 }
 
 // pressureAtEnd grades the disk after the plan, with the given number of extra bytes on it.
@@ -172,8 +196,10 @@ func (d *disk) pressureAtEnd(added int64) pressure {
 	switch free := d.freeAtEnd - added; {
 	case d.Disk == nil || free >= state.DiskReserve(d.Capacity):
 		return plentyOfSpace
-	case free >= d.Capacity/100*criticalPercent:
+	case free >= max(d.minFree, d.Capacity/100*criticalPercent):
 		return lowSpace
+	case free >= d.Capacity/100*criticalPercent:
+		return belowMinFree
 	case free >= 0:
 		return criticalSpace
 	}
@@ -201,18 +227,25 @@ func (m *model) pressureWith(p *partition, b int16, when moment) pressure {
 		return full
 	case when == atPeak && !logdirs.Fits(p.bytes(), d.freeAtPeak(), m.Headroom):
 		return fullAtPeak
+	case d.dirsAboveMinFree != nil && !d.dirsAboveMinFree.fits(p.bytes(), 1):
+		return max(belowMinFree, d.pressureAtEnd(p.bytes()))
 	}
 	return d.pressureAtEnd(p.bytes())
 }
 
 // hasSpace reports whether the disk space lets a replica move between two brokers. The replica must
 // fit, and must not go to a disk with a higher pressure than the one that it leaves. A replica that
-// returns to its old broker needs no copy, so it only has to fit.
+// returns to its old broker needs no copy, so it only has to fit. A replica that could stay must also leave
+// state.MinFree on its target.
 func (m *model) hasSpace(p *partition, from, to int16, when moment) bool {
 	if p.wasOn(to) {
 		return m.disks[to].pressureAtEnd(p.bytes()) < full
 	}
-	return m.disks[from].canGiveTo(m.pressureWith(p, to, when))
+	target := m.pressureWith(p, to, when)
+	if target >= belowMinFree && m.disks[to].minFree > 0 && p.wasOn(from) && p.bytes() > 0 {
+		return false
+	}
+	return m.disks[from].canGiveTo(target)
 }
 
 // canGiveTo reports whether a replica can go from this disk to one that then has the given pressure.

@@ -15,6 +15,15 @@ import (
 // Options.Disks.
 func (c *Cluster) LogDir(id state.BrokerID, disk int) string { return diskPath(c.nodes[id].dir, disk) }
 
+// ResizeDisk changes the size of the file system under one of a broker's log dirs, in bytes.
+func (c *Cluster) ResizeDisk(id state.BrokerID, disk int, size int64) error {
+	remount := exec.Command("mount", "-o", fmt.Sprintf("remount,size=%d", size), c.LogDir(id, disk))
+	if out, err := remount.CombinedOutput(); err != nil {
+		return fmt.Errorf("resize disk %d of broker %d: %w: %s", disk, id, err, out)
+	}
+	return nil
+}
+
 func diskPath(nodeDir string, disk int) string {
 	return filepath.Join(nodeDir, fmt.Sprintf("disk-%d", disk))
 }

@@ -1,0 +1,99 @@
+package findings
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"ballast/config"
+	"ballast/planner/plans"
+	"ballast/state"
+)
+
+// This file warns if a plan leaves some disks much fuller than others.
+
+// maxDiskGap is how many percentage points the disks can be apart without a warning. It exceeds the 10 points above the
+// mean that placement allows a disk.
+const maxDiskGap = 15
+
+// plannedDisk is the disk of an eligible broker after a plan.
+type plannedDisk struct {
+	*state.Disk
+	// copied is the bytes that the plan copies to the disk.
+	copied int64
+	// expected is the bytes that the plan's new partitions are forecast to reach on the disk.
+	expected int64
+}
+
+func (d plannedDisk) percent() float64 {
+	return 100 * float64(d.Planned+d.expected) / float64(d.Capacity)
+}
+
+func (d plannedDisk) isNoticeable(bytes int64) bool { return bytes > state.TinyGrowth(d.Capacity) }
+
+// disksFarApart warns if a plan adds data to the disks, and leaves them far apart. A plan that balances the disks has
+// its own findings.
+func disksFarApart(p *placedPlan) []Finding {
+	if p.plan.Balance != nil && p.config.Balance.Uses(config.ByDisk) {
+		return nil
+	}
+	disks := p.plannedDisks()
+	hasCopies := slices.ContainsFunc(disks, func(d plannedDisk) bool { return d.isNoticeable(d.copied) })
+	hasNewPartitions := slices.ContainsFunc(disks, func(d plannedDisk) bool { return d.isNoticeable(d.expected) })
+	if !hasCopies && !hasNewPartitions {
+		return nil
+	}
+	byUse := func(a, b plannedDisk) int { return cmp.Compare(a.percent(), b.percent()) }
+	emptiest, fullest := slices.MinFunc(disks, byUse), slices.MaxFunc(disks, byUse)
+	if fullest.percent()-emptiest.percent() <= maxDiskGap {
+		return nil
+	}
+	summary := fmt.Sprintf("Disks will be between %.0f and %.0f %% full", emptiest.percent(), fullest.percent())
+	needsWeight := (p.CopiesByCount || hasNewPartitions) && emptiest.Capacity > fullest.Capacity
+	f := aboutPlan("bytes_uneven", summary, joinSentences(
+		fmt.Sprintf("Broker %d is the emptiest, and broker %d the fullest.", emptiest.Broker, fullest.Broker),
+		sentenceIf(hasNewPartitions, "That includes the size that the new partitions can reach."),
+		sentenceIf(needsWeight, `New partitions and balance = "topic" ignore the size of disks: `+
+			"give brokers with larger disks a higher weight."),
+		fmt.Sprintf("If the rules keep the replicas on broker %d, enlarge its disk.", fullest.Broker),
+	))
+	switch {
+	case p.config.Balance == nil:
+		f = f.with(balanceDisks)
+	case p.config.Balance.Uses(config.ByDisk):
+		f.Detail += " This plan leaves out the balance block: apply that afterwards, with -target balance."
+	default:
+		f.Detail += ` To balance bytes, too, add "disk" to the list by in the balance block.`
+	}
+	return []Finding{f}
+}
+
+// plannedDisks returns the disks of the eligible brokers whose use after the plan is known.
+func (p *placedPlan) plannedDisks() (disks []plannedDisk) {
+	grown := map[string]bool{}
+	for _, change := range p.plan.Changes {
+		grown[change.Topic] = change.Action == plans.Create || (change.Action == plans.Update && change.Partitions != nil)
+	}
+	getsPartitions := p.plan.Summary.TopicsCreate+p.plan.Summary.PartitionsAdded > 0
+	for i, row := range p.plan.Brokers {
+		d := plannedDisk{Disk: p.Disks.Broker(row.ID), copied: row.BytesIn}
+		if !p.Brokers[i].Eligible || d.Disk == nil || d.MovesUnknownSizes {
+			continue
+		}
+		if getsPartitions {
+			d.expected = growthOf(grown, d.Disk)
+		}
+		disks = append(disks, d)
+	}
+	return disks
+}
+
+// growthOf returns the bytes by which some topics are forecast to grow on a disk, as far as the disk has space.
+func growthOf(topics map[string]bool, d *state.Disk) (bytes int64) {
+	for _, growth := range d.Growing(state.ForecastPeriod) {
+		if topics[growth.Topic] {
+			bytes = min(bytes+growth.Bytes, max(0, d.Capacity-d.Planned))
+		}
+	}
+	return bytes
+}

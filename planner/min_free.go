@@ -1,0 +1,102 @@
+package planner
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"ballast/config/diag"
+	"ballast/internal/lists"
+	"ballast/internal/phrase"
+	"ballast/planner/logdirs"
+	"ballast/planner/plans"
+	"ballast/state"
+)
+
+// A copy can fit, and still leave its log dir so full that producers fill it within minutes. This file refuses such
+// copies if they can wait. Placement and package logdirs have already tried to avoid them.
+
+// overfilledDir is a log dir that a plan takes below state.MinFree.
+type overfilledDir struct {
+	*logdirs.Dir
+	layout *layout
+	// copies has the replicas that arrive from other brokers, or from other log dirs.
+	copies []*logdirs.Replica
+}
+
+// overfilled returns the log dirs that the plan's copies take below state.MinFree, whether or not they can wait.
+func (d *diskPlan) overfilled() (dirs []overfilledDir) {
+	for _, l := range d.layouts {
+		for _, dir := range lists.Filter(l.Dirs, l.Overfills) {
+			arrives := func(r *logdirs.Replica) bool { return r.To == dir && r.From != dir && r.Size > 0 }
+			dirs = append(dirs, overfilledDir{Dir: dir, layout: l, copies: lists.Filter(l.Replicas, arrives)})
+		}
+	}
+	return dirs
+}
+
+// checkMinFree refuses the plan if an overfilled log dir gets more than a tiny amount of copies that can wait.
+func checkMinFree(c *clusterModel, disks *diskPlan, sim *simulation, r *diagnostics) {
+	dirs := disks.overfilled()
+	if len(dirs) == 0 {
+		return
+	}
+	canWait := map[state.TopicPartition]bool{}
+	for _, m := range sim.moves {
+		canWait[m.partition()] = len(causesThatCanWait(c, m)) > 0
+	}
+	dirs = lists.Filter(dirs, func(dir overfilledDir) bool {
+		var bytes int64
+		for _, replica := range dir.copies {
+			if replica.Moves() || canWait[replica.TopicPartition] {
+				bytes += replica.Size
+			}
+		}
+		return bytes > state.TinyGrowth(dir.Total)
+	})
+	if len(dirs) == 0 {
+		return
+	}
+	fullest := slices.MaxFunc(dirs, func(a, b overfilledDir) int { return cmp.Compare(a.percentUsed(), b.percentUsed()) })
+	detail := fullest.describe()
+	brokers := slices.Compact(lists.Map(dirs, func(dir overfilledDir) state.BrokerID { return dir.layout.owner.ID }))
+	if others := state.Without(brokers, []state.BrokerID{fullest.layout.owner.ID}); len(others) > 0 {
+		detail += fmt.Sprintf(" They would also leave too little on %s.", phrase.Brokers(others))
+	}
+	refusal := diskFullError(c, disks, sim, fullest.layout.owner, detail)
+	refusal.Remedies = append(refusal.Remedies, diag.Remedy{
+		Purpose: "To fill the disks anyway",
+		Declare: "apply { disk_headroom = 1 }",
+	})
+	r.list = append(r.list, refusal)
+}
+
+func (d overfilledDir) percentUsed() float64 {
+	return 100 * (1 - float64(d.FreeAfterPlan())/float64(d.Total))
+}
+
+func (d overfilledDir) describe() string {
+	disk := "its disk"
+	if len(d.layout.Dirs) > 1 {
+		disk = fmt.Sprintf("log dir %q", d.Path)
+	}
+	return fmt.Sprintf("The copies would fill %s to %.1f %% (%s free), but a change that can wait must leave %d %% free.",
+		disk, d.percentUsed(), phrase.Bytes(max(0, d.FreeAfterPlan())), state.MinFreePercent)
+}
+
+// causesThatCanWait returns the causes of those copies of a move that need space, and are not urgent. A copy is urgent
+// if it replaces an offline replica, restores writes, or relieves a disk that is about to fill.
+func causesThatCanWait(c *clusterModel, m *move) []plans.Address {
+	p, a := &m.topic.live.Partitions[m.assignment.Partition], m.assignment
+	removed := state.Without(a.StartsFrom(), a.After)
+	replaced := state.Without(removed, c.online(p, removed))
+	onlyRepairs := len(m.To) <= len(replaced)
+	isOtherEmergency := len(replaced) == 0 && m.Urgency().IsEmergency()
+	if m.Space() == 0 || onlyRepairs || isOtherEmergency {
+		return nil
+	}
+	repairs := lists.Map(replaced, plans.BrokerAddress)
+	return slices.DeleteFunc(a.ChargedTo(m.topic.name), func(cause plans.Address) bool {
+		return slices.Contains(repairs, cause)
+	})
+}

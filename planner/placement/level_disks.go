@@ -1,0 +1,143 @@
+package placement
+
+import (
+	"cmp"
+	"slices"
+
+	"ballast/internal/lists"
+	"ballast/state"
+)
+
+// Leveling puts an even topic first, so it gives a small disk as many copies as a large one. This file makes the one
+// exception: it takes copies away from a disk that would end much fuller than the others. It only changes the targets
+// of copies that are needed anyway. So it never starts a move, and does not touch new partitions or choose leaders.
+
+// maxAboveMean is how much fuller a disk can end than the mean of the disks that can take a copy. It is a fraction of
+// the disk's capacity.
+const maxAboveMean = 0.1
+
+// spareFullerDisks sends copies to emptier disks until no disk is too full, or no other broker can take its copies.
+func (l *leveler) spareFullerDisks(choices []openChoice) {
+	const maxRounds = 8
+	copies := lists.Filter(choices, openChoice.canFollowSpace)
+	// The copies with the most bytes for their traffic go first, since a large disk does not come with a fast network.
+	sortHeaviestFirst(copies, func(u *openChoice) (float64, int32) {
+		return float64(u.Size) / float64(u.WriteRate+negligibleRate), u.firstSlot
+	})
+	for range roundsFor(len(copies), maxRounds) {
+		if !l.redirectCopies(copies) {
+			return
+		}
+	}
+}
+
+// canFollowSpace reports whether a choice is a copy whose target can depend on how full the disks are. A topic with
+// EvenReplicas must stay even, or the next plan would move its replicas back.
+func (u openChoice) canFollowSpace() bool {
+	return u.bytes() > 0 && !u.wasOn(*u.broker) && !u.topic.EvenReplicas
+}
+
+// redirectCopies is one round of spareFullerDisks. It reports whether any copy got another target.
+func (l *leveler) redirectCopies(copies []openChoice) (redirected bool) {
+	// No mean is below the emptiest disk, so most clusters need no search.
+	lowestLimit := l.leastUsed() + maxAboveMean
+	for i := range copies {
+		u := &copies[i]
+		from := *u.broker
+		if d := &l.disks[from]; !d.growsNoticeably() || d.usedWith(0) <= lowestLimit {
+			continue
+		}
+		if to := l.emptierTarget(u); to != none {
+			l.put(u, to)
+			l.redirected = append(l.redirected, redirectedCopy{partition: u.partition, from: from, to: to})
+			redirected = true
+		}
+	}
+	return redirected
+}
+
+// emptierTarget returns the broker to which a copy should go instead, or none. Among the brokers that stay within
+// maxAboveMean, it takes the one that keeps the topic most even.
+func (l *leveler) emptierTarget(u *openChoice) int16 {
+	used := l.disks[*u.broker].usedWith(0)
+	canTake := func(b int16) bool { return l.disks[b].hasCapacity() && l.unitKind.canMove(*u, b) }
+	// This test only saves time: the rules are slow to check, and few brokers are much emptier.
+	isMuchEmptier := func(b int16) bool { return l.disks[b].isBelow(used-maxAboveMean) && canTake(b) }
+	if !slices.ContainsFunc(u.topic.Eligible, isMuchEmptier) {
+		return none
+	}
+	targets := lists.Filter(u.topic.Eligible, canTake)
+	limit := l.meanUsed(append(targets, *u.broker)) + maxAboveMean
+	usedWithCopy := func(b int16) float64 { return l.disks[b].usedWith(u.bytes()) }
+	targets = slices.DeleteFunc(targets, func(b int16) bool { return usedWithCopy(b) > limit })
+	if used <= limit || len(targets) == 0 {
+		return none
+	}
+	return slices.MinFunc(targets, func(a, b int16) int {
+		return cmp.Or(
+			cmp.Compare(l.topicSkewChange(u, a), l.topicSkewChange(u, b)),
+			cmp.Compare(usedWithCopy(a), usedWithCopy(b)),
+		)
+	})
+}
+
+// meanUsed returns the fraction of the brokers' total capacity that is used after the plan.
+func (m *model) meanUsed(brokers []int16) float64 {
+	var free, capacity float64
+	for _, b := range brokers {
+		free += float64(m.disks[b].freeAtEnd)
+		capacity += float64(m.disks[b].Capacity)
+	}
+	return 1 - free/capacity
+}
+
+// leastUsed returns the fraction of the emptiest usable disk that is used after the plan.
+func (m *model) leastUsed() float64 {
+	least := 1.0
+	for _, b := range m.usable {
+		if d := &m.disks[b]; d.isBelow(least) {
+			least = d.usedWith(0)
+		}
+	}
+	return least
+}
+
+func (d *disk) hasCapacity() bool { return d.Disk != nil && d.Capacity > 0 }
+
+// usedWith returns the fraction of the disk that is used after the plan, with the given number of extra bytes on it.
+// The capacity must be known.
+func (d *disk) usedWith(added int64) float64 {
+	return 1 - float64(d.freeAtEnd-added)/float64(d.Capacity)
+}
+
+// isBelow reports whether less than a fraction of the disk is known to be used after the plan.
+func (d *disk) isBelow(fraction float64) bool { return d.hasCapacity() && d.usedWith(0) < fraction }
+
+// growsNoticeably reports whether the disk is known to receive more than a tiny part of its capacity. Without this
+// test, all copies of a small but busy topic would go to the emptiest broker, and save the other disks almost nothing.
+func (d *disk) growsNoticeably() bool {
+	return d.hasCapacity() && d.arriving > state.TinyGrowth(d.Capacity)
+}
+
+// redirectedCopy is a copy that spareFullerDisks has sent to another broker.
+type redirectedCopy struct {
+	*partition
+	from, to int16
+}
+
+// addSpared records in the solution the redirected copies that no later step has changed.
+func (s *Solution) addSpared(m *model) {
+	for _, c := range m.redirected {
+		if !has(c.brokers, c.to) || has(c.brokers, c.from) {
+			continue
+		}
+		t := &s.Topics[c.topic.index]
+		t.Spared = append(t.Spared, SparedDisk{
+			Partition:    c.id,
+			Broker:       c.from,
+			UsedWithCopy: m.disks[c.from].usedWith(c.bytes()),
+			Receiver:     c.to,
+			ReceiverUsed: m.disks[c.to].usedWith(0),
+		})
+	}
+}
