@@ -94,11 +94,7 @@ func (r *applyRun) apply(ctx context.Context) (Applied, error) {
 	if err := r.openJournal(ctx); err != nil {
 		return Applied{}, err
 	}
-	commit := r.request.Commit
-	if commit == "" {
-		commit = r.ws.commit(ctx)
-	}
-	result, err := r.run(ctx, apply.Options{Env: r.env(commit)})
+	result, err := r.run(ctx, apply.Options{Env: r.env(r.commit(ctx))})
 	refusal, isRefused := errors.AsType[*apply.Refusal](err)
 	if isRefused && refusal.Code == "stale_plan" && r.request.PlanFile != "" {
 		refusal.Remedies[0].Command = r.planAgain(r.request.PlanFile)
@@ -107,6 +103,14 @@ func (r *applyRun) apply(ctx context.Context) (Applied, error) {
 		return Applied{}, err
 	}
 	return Applied{Result: result, Unrecorded: r.recordResumedMerge(context.WithoutCancel(ctx), result)}, nil
+}
+
+// commit returns the commit that the journal records for a run without -changed, or "".
+func (r *applyRun) commit(ctx context.Context) string {
+	if r.request.Commit != "" {
+		return r.request.Commit
+	}
+	return r.ws.commit(ctx)
 }
 
 // choosePlan connects to the cluster, and gets the plan from a file or by planning. Only a new plan needs
@@ -119,6 +123,14 @@ func (r *applyRun) choosePlan(ctx context.Context) error {
 		return r.useSavedPlan(ctx)
 	}
 	planned := planToApply(ctx, r.ws)
+	if err := r.confirmNewPlan(ctx, planned); err != nil {
+		return err
+	}
+	return r.includeOffsetsTopic(ctx, planned.Snapshot)
+}
+
+// confirmNewPlan shows and checks a plan that was just made, and asks for confirmation if it needs one.
+func (r *applyRun) confirmNewPlan(ctx context.Context, planned Planned) error {
 	if err := r.useNewPlan(planned, merge.Notes{}); err != nil {
 		return err
 	}

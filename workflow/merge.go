@@ -65,6 +65,10 @@ func (r *applyRun) lock(ctx context.Context, commit string) (*journal.State, err
 	if ctx.Err() != nil {
 		return nil, diag.Interrupted()
 	}
+	isFirstLock := err == nil && r.ws.topicLog != nil && recorded.Last.At.IsZero()
+	if isFirstLock {
+		r.ws.Client.AwaitAgreement(ctx, []string{offsetsTopic}) // The lock may have created it, and a drain must see it.
+	}
 	return recorded, err
 }
 

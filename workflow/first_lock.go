@@ -1,0 +1,45 @@
+package workflow
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"ballast/planner/plans"
+	"ballast/state"
+)
+
+// The lock of a journal in Kafka is a consumer group. If it is the cluster's first group, Kafka creates its offsets
+// topic, and can put replicas on a broker that the plan drains. This file lets the same run move these replicas too.
+
+// offsetsTopic is the topic in which Kafka stores consumer groups.
+const offsetsTopic = "__consumer_offsets"
+
+// includeOffsetsTopic takes the lock early if that may create offsetsTopic during a drain. If a draining broker gets
+// replicas of it, the method replaces the plan. The new plan is shown, checked and confirmed like the first one. A plan
+// with an expected digest stays as it is. The argument is the snapshot that the first plan was made from.
+func (r *applyRun) includeOffsetsTopic(ctx context.Context, before *state.Snapshot) error {
+	drains := slices.ContainsFunc(r.Plan.Brokers, func(b plans.Broker) bool { return b.Drains })
+	locksWithGroup := r.ws.topicLog != nil && r.rehearsal == nil
+	if !drains || !locksWithGroup || before.Topic(offsetsTopic) != nil || r.request.ExpectDigest != "" {
+		return nil
+	}
+	if err := r.openJournal(ctx); err != nil {
+		return err
+	}
+	if _, err := r.lock(ctx, r.commit(ctx)); err != nil {
+		return err
+	}
+	now, err := r.ws.Client.Metadata(ctx, []string{offsetsTopic})
+	if err != nil {
+		return ReadError(ctx, err)
+	}
+	created := now.Topic(offsetsTopic)
+	hasGotReplicas := func(b plans.Broker) bool { return b.Drains && created.HasReplicasOn(b.ID) }
+	if created == nil || !slices.ContainsFunc(r.Plan.Brokers, hasGotReplicas) {
+		return nil
+	}
+	r.ws.Options.Reporter.Notice(fmt.Sprintf("Kafka has created topic %q for the journal's lock.", offsetsTopic))
+	r.ws.Options.Reporter.Notice("A draining broker has replicas of it, so here is a new plan.")
+	return r.confirmNewPlan(ctx, planToApply(ctx, r.ws))
+}
