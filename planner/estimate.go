@@ -82,10 +82,11 @@ func movesOf(c *clusterModel, t *topicModel) []move {
 	isAwaited := t.change != nil && t.change.AwaitsMoves(c.config.Apply)
 	for i := range t.assignments() {
 		if a := &t.change.Assignments[i]; len(a.Before) > 0 && !slices.Equal(a.Before, a.After) {
-			m := newMove(c, t, a)
-			m.Awaited = isAwaited
-			out = append(out, m)
+			out = appendStages(out, c, t, a)
 		}
+	}
+	for i := range out {
+		out[i].Awaited = isAwaited
 	}
 	return out
 }
@@ -115,6 +116,7 @@ func newMove(c *clusterModel, t *topicModel, a *plans.Assignment) move {
 	}
 	m.To, m.From = without(a.After, before), without(before, a.After)
 	m.Need = needOf(c, t, p, topo.countOnline(p, before), topo.countOnline(p, a.After))
+	m.Unwritable = m.Unwritable && !c.snapshot.Writable(p, minISRDuringMoves(c, t))
 	if p.Size.Known {
 		m.Bytes = p.CopySize().Bytes
 		m.Skipped = p.Size.Bytes - m.Bytes

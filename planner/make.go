@@ -130,6 +130,7 @@ func planSettings(c *clusterModel, topics []*topicModel, p *plans.Plan, o Option
 // the plan, and the simulated run.
 func planRun(c *clusterModel, topics []*topicModel, p *plans.Plan, disks *diskPlan, r *diagnostics) (*state.Snapshot, *simulation) {
 	planHandovers(c, topics)
+	planFirstStages(c, topics, disks)
 
 	// For a large plan, the simulation takes as long as the verification and the findings, so it runs alongside
 	// them. It reads only the assignments, which no longer change.

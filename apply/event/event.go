@@ -20,6 +20,7 @@ const (
 	Submitted        Kind = "submitted"         // Moves were submitted.
 	Progressed       Kind = "progress"          // The moves have advanced. See Event.Progress.
 	StepDone         Kind = "step_done"         // A part of the plan is done.
+	WritesRestored   Kind = "writes_restored"   // The partitions that the run repairs accept writes again.
 	Elected          Kind = "elected"           // Preferred leaders were elected.
 	GateWaiting      Kind = "gate_waiting"      // Parts of the plan are waiting. See Event.Blockers.
 	GateOpen         Kind = "gate_open"         // No part of the plan is waiting any more.

@@ -128,7 +128,7 @@ func (s *incident) checkOnlyOn(brokers []state.BrokerID) {
 }
 
 // TestASecondDeathDuringARepairOnRealKafka loses a replica of orders-0 under a producer with acks=all, and another one
-// during the repair. The first copy must continue.
+// during the repair. The first copy must continue, and no other copy may slow it down.
 func TestASecondDeathDuringARepairOnRealKafka(t *testing.T) {
 	realkafka.RequireAll(t)
 	s := newIncident(t)
@@ -146,14 +146,15 @@ func TestASecondDeathDuringARepairOnRealKafka(t *testing.T) {
 
 	s.lose(2)
 	copied := s.bytesOn(receiver, orders0)
-	log := s.jobUntil("orders-0 has its new target", func(now *state.Snapshot) bool {
-		return state.SameSet(now.Partition(orders0).Target(), []state.BrokerID{1, 3, 4})
-	})
-	if now := s.bytesOn(receiver, orders0); now < copied || !strings.Contains(log, "changes the target of") {
-		t.Errorf("broker %d had %d bytes, and has %d after the takeover:\n%s", receiver, copied, now, log)
+	s.jobUntil("the first copy has gone on", func(*state.Snapshot) bool { return s.bytesOn(receiver, orders0) > copied+4_000_000 })
+	if adding := s.metadata().Partition(orders0).Adding; !slices.Equal(adding, []state.BrokerID{receiver}) {
+		t.Errorf("orders-0 is copied to %v, want only to broker %d until writes work again", adding, receiver)
 	}
 
-	s.show("apply", "-changed", "-throttle", "100MB/s", "-lock-timeout", "2m")
+	log := s.ballast(exitDone, "apply", "-changed", "-throttle", "100MB/s", "-lock-timeout", "2m")
+	if strings.Contains(log, "Cancelled") || !strings.Contains(log, "accept writes again") {
+		t.Errorf("want no cancel, and a line that writes are back:\n%s", log)
+	}
 	s.checkOnlyOn([]state.BrokerID{1, 3, 4})
 	written, slowest, err := stopProducer()
 	if err != nil || written == 0 {

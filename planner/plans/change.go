@@ -141,6 +141,10 @@ type Assignment struct {
 	// Handover means that Interim only shortens the run: the new leader sends the copy, instead of a broker
 	// that has too much to send.
 	Handover bool `json:"handover,omitempty"`
+	// FirstStage is set if the partition refuses writes, and needs only some of its copies to accept them again. Apply
+	// moves it to these replicas first. The list is as long as Before, because old replicas stay in place of the later
+	// copies. So the partition keeps its replication factor if the run ends between the stages.
+	FirstStage []state.BrokerID `json:"first_stage,omitempty"`
 	// Origin is set if apply cancels its own running move to Before, instead of waiting for it. It has the
 	// replicas from before that move, from which the new move starts.
 	Origin []state.BrokerID `json:"origin,omitempty"`
@@ -198,9 +202,12 @@ func (a *Assignment) StartsFrom() []state.BrokerID {
 func (a *Assignment) OnlyCancels() bool { return a.Origin != nil && state.SameSet(a.Origin, a.After) }
 
 // IsStopover reports whether these replicas are an intermediate state that apply itself causes between Before and
-// After. Such a state follows a demotion, or the cancellation of an earlier move.
+// After. Such a state follows a demotion, a first stage, or the cancellation of an earlier move.
 func (a *Assignment) IsStopover(replicas []state.BrokerID) bool {
-	return len(replicas) > 0 && (slices.Equal(replicas, a.Interim) || state.SameSet(replicas, a.Origin))
+	if len(replicas) == 0 {
+		return false
+	}
+	return slices.Equal(replicas, a.Interim) || state.SameSet(replicas, a.FirstStage) || state.SameSet(replicas, a.Origin)
 }
 
 // CopySize returns the size of one copy of the partition. The size is unknown if nothing is copied.

@@ -222,6 +222,7 @@ func withoutExplanations(c Change) Change {
 		// These only say how apply gets to After. They depend on the live leader and on the journal.
 		a.Interim, a.Handover = nil, false
 		a.Origin, a.Retargets = nil, false
+		a.FirstStage = nil
 	}
 	return c
 }

@@ -65,6 +65,8 @@ func (c *Change) checkAssignments() error {
 			return fmt.Errorf("partition %d has no replicas", a.Partition)
 		case a.Interim != nil && (isNew || !isReordering(a.Interim, a.Before)):
 			return fmt.Errorf("the demotion of partition %d changes its replicas", a.Partition)
+		case a.FirstStage != nil && !a.isPartWay(a.FirstStage):
+			return fmt.Errorf("the first stage of partition %d is not a part of its move", a.Partition)
 		case a.Origin != nil && (isNew || state.SameSet(a.Before, a.After)):
 			return fmt.Errorf("partition %d cancels a move without replacing it", a.Partition)
 		case isNew && int(a.Partition) == next:
@@ -83,6 +85,16 @@ func (c *Change) checkAssignments() error {
 // isReordering reports whether two lists have the same brokers, each equally often.
 func isReordering(a, b []state.BrokerID) bool {
 	return slices.Equal(slices.Sorted(slices.Values(a)), slices.Sorted(slices.Values(b)))
+}
+
+// isPartWay reports whether a replica list results from some, but not all, of the assignment's copies. Each of these
+// copies must replace one replica that the assignment removes.
+func (a *Assignment) isPartWay(list []state.BrokerID) bool {
+	added, dropped := state.Without(list, a.Before), state.Without(a.Before, list)
+	hasNoRepeats := len(slices.Compact(slices.Sorted(slices.Values(list)))) == len(list)
+	keepsFactor := hasNoRepeats && len(list) == len(a.Before)
+	isPlanned := state.CountWithout(added, a.After) == 0 && state.CountWithout(dropped, a.After) == len(dropped)
+	return keepsFactor && isPlanned && len(added) > 0 && len(added) < a.Copies()
 }
 
 // checkLosses checks that a config change has a description of lost records if and only if it loses

@@ -33,10 +33,7 @@ func TemporaryMinISRFor(c *Change, s *state.Snapshot, minISR int) *TemporaryMinI
 	if c.Action != Update || t == nil || !s.CapsMinISR() {
 		return nil
 	}
-	if k := c.Changed(state.MinISRConfig); k != nil && k.After != nil {
-		// If the plan itself lowers the value, it does so before the moves.
-		minISR = min(minISR, topicconfig.IntValue(*k.After))
-	}
+	minISR = c.MinISRDuringMoves(minISR)
 	hold := TemporaryMinISR{Topic: c.Topic, Value: minISR, Before: minISR}
 	for _, a := range c.Assignments {
 		if len(a.Before) == 0 || a.Partition < 0 || int(a.Partition) >= len(t.Partitions) {
@@ -59,6 +56,18 @@ func TemporaryMinISRFor(c *Change, s *state.Snapshot, minISR int) *TemporaryMinI
 		}
 	}
 	return &hold
+}
+
+// MinISRDuringMoves returns a topic's min ISR while its partitions move, given the value before the change. A plan
+// lowers the value before the moves, and raises it after them. The change can be nil.
+func (c *Change) MinISRDuringMoves(before int) int {
+	if c == nil {
+		return before
+	}
+	if k := c.Changed(state.MinISRConfig); k != nil && k.After != nil {
+		return min(before, topicconfig.IntValue(*k.After))
+	}
+	return before
 }
 
 // RestoresWrites reports whether a partition refuses writes with acks=all, and a move to the given replicas gives it

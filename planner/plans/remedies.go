@@ -78,3 +78,23 @@ func CancelForeignMoves(s *state.Snapshot, moves ...state.TopicPartition) []diag
 		Input: string(input),
 	}}
 }
+
+// ReplaceForeignMoves returns the remedy that submits the given moves over the running moves of their partitions, which
+// keeps the copies that those have made. The throttle is in bytes per second, or 0 for none.
+func ReplaceForeignMoves(moves []Move, throttle int64) diag.Remedy {
+	file := ReassignmentFile{Version: 1}
+	for _, m := range moves {
+		moved := ReassignedPartition{Topic: m.Topic, Partition: m.Partition, Replicas: m.After}
+		file.Partitions = append(file.Partitions, moved)
+	}
+	input, _ := json.Marshal(file) // Strings and numbers always encode.
+	args := []string{"--execute", "--additional", "--reassignment-json-file", "/dev/stdin"}
+	if throttle > 0 {
+		args = append(args, "--throttle", fmt.Sprint(throttle))
+	}
+	return diag.Remedy{
+		Purpose: "To replace those moves",
+		Command: phrase.KafkaTool("kafka-reassign-partitions", args...),
+		Input:   string(input),
+	}
+}

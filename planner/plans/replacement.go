@@ -48,6 +48,8 @@ func (m RunningMove) ReplacementBy(after []state.BrokerID) Replacement {
 	switch {
 	case keepsResult && m.allOnline(state.Without(target, after)):
 		return FinishFirst // Finishing wastes no copy, and delays no repair.
+	case keepsResult && isRepairing:
+		return FinishFirst // Another copy would only slow this one down. Once it is in sync, a Retarget can follow.
 	case len(kept) == 0 && canCancel:
 		return CancelFirst
 	case state.CountWithout(after, m.Replicas) > 0 && state.CountWithout(m.Replicas, after) > 0:

@@ -70,7 +70,8 @@ type assignment struct {
 	Partition     int32
 	Before, After []state.BrokerID
 	Interim       []state.BrokerID
-	LeaderBefore  state.BrokerID `json:"leader_before"`
+	FirstStage    []state.BrokerID `json:"first_stage"`
+	LeaderBefore  state.BrokerID   `json:"leader_before"`
 }
 
 type step struct {

@@ -36,6 +36,9 @@ func (r *Run) checkShown(v sandbox.View, w write) error {
 	if w.kind == moveLogDir && r.isAllowedLogDirWrite(v, w) {
 		return nil
 	}
+	if r.plan.hasFirstStage(w) {
+		return checkFirstStage(v, w)
+	}
 	if !r.plan.hasStep(w) && !r.plan.hasCordon(w) && !r.isTemporary(w) && !r.isRollback(v, w) {
 		return fmt.Errorf("%s is not in the plan", w)
 	}
@@ -76,6 +79,21 @@ func (p *plan) hasStep(w write) bool {
 	return slices.ContainsFunc(p.Steps, func(s step) bool {
 		return s.Kind == w.kind && s.Topic == w.Topic && (w.kind != setValues || s.Address == w.address) && s.has(w)
 	})
+}
+
+// hasFirstStage reports whether a write submits the replicas that the plan shows as the first stage of a move.
+func (p *plan) hasFirstStage(w write) bool {
+	return w.kind == reassign && slices.ContainsFunc(p.change(w.Topic).Assignments, func(a assignment) bool {
+		return a.Partition == w.Partition && a.FirstStage != nil && slices.Equal(a.FirstStage, w.replicas)
+	})
+}
+
+// checkFirstStage returns an error if a first stage changes the replication factor.
+func checkFirstStage(v sandbox.View, w write) error {
+	if now, exists := v.Replication(w.TopicPartition); exists && now.Replicas != len(w.replicas) {
+		return fmt.Errorf("%s is a first stage, but the partition has %d replicas", w, now.Replicas)
+	}
+	return nil
 }
 
 func (s step) has(w write) bool {

@@ -11,7 +11,9 @@
 //	throttles.go  requests the throttles that package throttle computes; earlier_rates.go limits them
 //	pacer.go      adapts the throttles to the write delay
 //	progress.go   reports the progress of both kinds of move
-//	takeover.go   replaces the moves of earlier runs
+//	takeover.go   replaces the moves of earlier runs; stuck.go finds those that it must leave alone
+//	stages.go     makes the copies first that a partition needs to accept writes
+//	outage.go     reports when such partitions accept writes again
 //	writes.go     keeps the moving partitions writable
 //	space.go      keeps the copies from filling a disk
 //

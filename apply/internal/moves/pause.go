@@ -1,13 +1,13 @@
 package moves
 
 import (
+	"cmp"
 	"slices"
 
 	"ballast/apply/event"
 	"ballast/apply/internal/session"
 	"ballast/apply/internal/step"
 	"ballast/config/diag"
-	"ballast/config/topicconfig"
 	"ballast/internal/phrase"
 	"ballast/planner/plans"
 	"ballast/state"
@@ -70,21 +70,18 @@ func isHeldBack(s *session.Session, job *step.Job, t *step.Task) bool {
 
 // restoresWrites is plans.RestoresWrites, with the min ISR that is in effect during the moves of a run.
 func restoresWrites(s *session.Session, job *step.Job, m plans.Move) bool {
-	p, topic := s.View.Partition(m.Key()), job.Initial.Topic(m.Topic)
-	if p == nil || topic == nil {
-		return false
+	p := s.View.Partition(m.Key())
+	return p != nil && plans.RestoresWrites(s.View.Snapshot, p, m.After, minISRDuringMoves(job, m.Topic))
+}
+
+// minISRDuringMoves returns the min ISR that a topic has during the moves of a run, or 0 if it is unknown.
+func minISRDuringMoves(job *step.Job, name string) int {
+	topic := job.Initial.Topic(name)
+	if topic == nil {
+		return 0
 	}
 	minISR, _ := topic.MinISR()
-	if topic.TemporaryMinISR > 0 {
-		minISR = topic.TemporaryMinISR
-	}
-	if c := job.Changes[m.Topic]; c != nil {
-		// If the plan lowers the min ISR, it does so before the moves.
-		if k := c.Changed(state.MinISRConfig); k != nil && k.After != nil {
-			minISR = min(minISR, topicconfig.IntValue(*k.After))
-		}
-	}
-	return plans.RestoresWrites(s.View.Snapshot, p, m.After, minISR)
+	return job.Changes[name].MinISRDuringMoves(cmp.Or(topic.TemporaryMinISR, minISR))
 }
 
 // balancesLeader reports whether the plan changes a partition's replica order or leader only for balance, and not for a

@@ -55,6 +55,7 @@ func (pr *progressReporter) report(s *session.Session, pace throttle.Pace) {
 	for m := range pr.queue.all() {
 		if !m.IsAbandoned() {
 			addProgress(&p, m.Status, m.total(), m.arrived)
+			m.addOtherStage(&p)
 		}
 	}
 	for _, m := range pr.dirMoves {

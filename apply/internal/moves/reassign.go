@@ -46,6 +46,9 @@ type Reassign struct {
 	adopted []*step.Task
 	// intoFailedDir has the moves that the run has reported, because the log dir of a receiver has failed.
 	intoFailedDir map[*move]bool
+	// outage has the result of findOutage, until the run has reported that these partitions accept writes.
+	outage []state.TopicPartition
+	stuck  stuckMoves
 
 	meter     *meter
 	window    *window
@@ -79,6 +82,7 @@ func NewReassign(
 type move struct {
 	*step.Task
 	copyProgress
+	stages
 	// receivers lists the brokers that get a new replica.
 	receivers []state.BrokerID
 	// sources lists the brokers that had a replica before the move.
@@ -104,6 +108,7 @@ func (*Reassign) Info() step.Info {
 		Noun:        "move of",
 		Started:     "Moving",
 		Done:        "Moved",
+		RetryErr:    errFirstStageRefused,
 		WhyReverted: "another tool has cancelled its move",
 	}
 }
@@ -128,10 +133,13 @@ func (k *Reassign) Tasks(steps []*plans.Step) []*step.Task {
 	planned := map[state.TopicPartition]*move{}
 	k.queue, k.byTask, k.intoFailedDir = newQueue(), map[*step.Task]*move{}, map[*move]bool{}
 	for _, t := range tasks {
-		planned[t.Partition()] = k.addMove(t)
 		if k.session.Recorded.Ended[t.Partition()] && k.session.View.Partition(t.Partition()).IsOn(t.Move.After) {
 			t.SetStatus(step.Succeeded)
 		}
+		stages := k.beginFirstStage(t)
+		m := k.addMove(t)
+		m.stages = stages
+		planned[t.Partition()] = m
 	}
 	for _, recorded := range k.session.Recorded.SortedMoves() {
 		recorded = k.session.RecordedMove(recorded.Key())
@@ -164,6 +172,7 @@ func (k *Reassign) Tasks(steps []*plans.Step) []*step.Task {
 	k.progress = &progressReporter{queue: k.queue}
 	k.space = newSpaceGuard(k.session, k.job, k.health, k.disks, k.meter)
 	k.writes = newWriteGuard(k.session, k.job, k.settings)
+	k.outage = k.findOutage()
 	return tasks
 }
 
@@ -217,6 +226,7 @@ func (k *Reassign) Check(t *step.Task) step.Observation {
 		k.queue.bringBack()
 	}
 	p := k.session.View.Partition(t.Partition())
+	k.followStage(m, p)
 	switch {
 	case p == nil:
 		return step.TopicMissing
@@ -281,6 +291,7 @@ func (k *Reassign) Ended(tasks []*step.Task) error {
 			lost = append(lost, k.session.Recorded.Moves[t.Partition()])
 		}
 	}
+	k.reportEndOfOutage()
 	k.space.refresh()
 	k.meter.warnOfBacklogs()
 	pace := k.pacer.pace()
@@ -304,7 +315,7 @@ func (k *Reassign) Gate(t *step.Task) *event.Blocker {
 		// While the earlier move advances, Admit holds this one back, without starting gate_timeout.
 		return m.earlier.Blocker
 	}
-	if blocker := k.health.MoveGate(k.submitted(m)); blocker != nil {
+	if blocker := cmp.Or(k.stuckMoveGate(m), k.health.MoveGate(k.submitted(m))); blocker != nil {
 		return blocker
 	}
 	return cmp.Or(k.replacementGate(m), k.writes.gate(m), k.throttles.gate(m), k.spaceGate(m))
@@ -388,9 +399,11 @@ func (k *Reassign) Annotate(w *journal.Write, tasks []*step.Task) {
 }
 
 func (k *Reassign) Request(ctx context.Context, tasks []*step.Task) ([]error, error) {
-	return k.session.Cluster.Reassign(ctx, lists.Map(tasks, func(t *step.Task) state.Reassignment {
+	errs, err := k.session.Cluster.Reassign(ctx, lists.Map(tasks, func(t *step.Task) state.Reassignment {
 		return state.Reassignment{TopicPartition: t.Partition(), Replicas: t.Move.After}
 	}))
+	k.noteRefusedStages(tasks, errs)
+	return errs, err
 }
 
 func (k *Reassign) Temporary(wanted temporary.Wanted) {

@@ -149,17 +149,18 @@ const interrupted event.Kind = "interrupted"
 
 // eventColours has the colours of the important events. Only these events are shown with -quiet.
 var eventColours = map[event.Kind]layout.Style{
-	event.Failed:       layout.Red,
-	event.Stopped:      layout.Red,
-	event.Done:         layout.Green,
-	event.Drained:      layout.Bold,
-	interrupted:        layout.Yellow,
-	event.Warning:      layout.Yellow,
-	event.GateWaiting:  layout.Yellow,
-	event.Deferred:     layout.Yellow,
-	event.ThrottleLeft: layout.Yellow,
-	event.CordonLifted: layout.Yellow,
-	event.MinISRHeld:   layout.Yellow,
+	event.Failed:         layout.Red,
+	event.Stopped:        layout.Red,
+	event.Done:           layout.Green,
+	event.Drained:        layout.Bold,
+	event.WritesRestored: layout.Green,
+	interrupted:          layout.Yellow,
+	event.Warning:        layout.Yellow,
+	event.GateWaiting:    layout.Yellow,
+	event.Deferred:       layout.Yellow,
+	event.ThrottleLeft:   layout.Yellow,
+	event.CordonLifted:   layout.Yellow,
+	event.MinISRHeld:     layout.Yellow,
 }
 
 // waiting returns the line that says that the run is waiting, and a text with the reasons. That text is "" if

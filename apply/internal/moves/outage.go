@@ -1,0 +1,85 @@
+package moves
+
+import (
+	"slices"
+
+	"github.com/dustin/go-humanize/english"
+
+	"ballast/apply/event"
+	"ballast/internal/phrase"
+	"ballast/state"
+)
+
+// This file says when the partitions that a run repairs accept writes again.
+
+// findOutage returns the partitions that refuse writes with acks=all, and that accept them after their moves.
+func (k *Reassign) findOutage() (partitions []state.TopicPartition) {
+	view := k.session.View
+	for m := range k.queue.all() {
+		if m.later != nil || m.Unrelated || !restoresWrites(k.session, k.job, *m.Move) {
+			continue
+		}
+		after := &state.Partition{Replicas: m.Move.After, ISR: view.Online(view.Partition(m.Partition()), m.Move.After)}
+		if view.Writable(after, minISRDuringMoves(k.job, m.Topic)) {
+			partitions = append(partitions, m.Partition())
+		}
+	}
+	slices.SortFunc(partitions, state.TopicPartition.Compare)
+	return partitions
+}
+
+// reportEndOfOutage emits one event as soon as all partitions in k.outage accept writes.
+func (k *Reassign) reportEndOfOutage() {
+	refusesWrites := func(tp state.TopicPartition) bool { return !k.acceptsWrites(tp, minISRDuringMoves(k.job, tp.Topic)) }
+	if len(k.outage) == 0 || slices.ContainsFunc(k.outage, refusesWrites) {
+		return
+	}
+	message := "Writes work again on " + phrase.List("%s", k.outage)
+	if k.allAcceptWrites() {
+		message = "All partitions accept writes again"
+	}
+	if left := k.copiesLeft(); left > 0 {
+		message += ". " + english.Plural(left, "copy is", "copies are") + " left"
+	}
+	k.session.Emit(event.Event{Kind: event.WritesRestored, Partitions: k.outage, Message: message})
+	k.outage = nil
+}
+
+// acceptsWrites reports whether a partition is known to accept writes with acks=all. If minISR is 0, which means
+// unknown, all replicas must be in sync.
+func (k *Reassign) acceptsWrites(tp state.TopicPartition, minISR int) bool {
+	p := k.session.View.Partition(tp)
+	if p == nil || p.Leader == state.NoLeader {
+		return false
+	}
+	if minISR == 0 {
+		minISR = len(p.Replicas)
+	}
+	return k.session.View.Writable(p, minISR)
+}
+
+// allAcceptWrites reports whether every partition of the cluster is known to accept writes with acks=all.
+func (k *Reassign) allAcceptWrites() bool {
+	for tp := range k.session.View.Partitions {
+		if !k.acceptsWrites(tp, k.health.MinISR[tp.Topic]) {
+			return false
+		}
+	}
+	return true
+}
+
+// copiesLeft counts the new replicas of the run's unfinished moves that are not in sync yet.
+func (k *Reassign) copiesLeft() (copies int) {
+	for m := range k.queue.all() {
+		p := k.session.View.Partition(m.Partition())
+		if p == nil || m.Finished() || m.later != nil || m.Unrelated {
+			continue
+		}
+		planned := m.Move
+		if m.whole != nil {
+			planned = m.whole
+		}
+		copies += state.CountWithout(state.Without(planned.After, m.sources), p.ISR)
+	}
+	return copies
+}

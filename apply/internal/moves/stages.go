@@ -1,0 +1,105 @@
+package moves
+
+import (
+	"errors"
+	"fmt"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"ballast/apply/event"
+	"ballast/apply/internal/step"
+	"ballast/planner/plans"
+	"ballast/state"
+)
+
+// This file carries out a move in two stages, if its assignment has a plans.Assignment.FirstStage. Both stages are one
+// task, whose Move changes in between. The journal has no record of the stage, because the cluster shows it.
+//
+// The first stage is over once its copies are in sync. Before Kafka 4.3, its reassignment then still waits for the lost
+// replicas that it keeps. The second stage replaces it like the move of an earlier run: see takeover.go.
+
+// errFirstStageRefused means that Kafka has refused the replica list of a first stage. A plan cannot always know that a
+// dead broker is unregistered or cordoned.
+var errFirstStageRefused = errors.New("its first stage was refused, so all its copies start at once")
+
+// stages is the state of a move that is planned in two stages. It is zero for any other move.
+type stages struct {
+	// whole is the planned move. It is set only while the task's Move is the first stage.
+	whole *plans.Move
+	// plannedCopies counts the copies of both stages.
+	plannedCopies int
+	// isRefused is true if Kafka has refused the first stage.
+	isRefused bool
+}
+
+// beginFirstStage gives a task the move of its first stage. It does nothing if the plan has none, or if an earlier run
+// has already submitted the planned replicas.
+func (k *Reassign) beginFirstStage(t *step.Task) stages {
+	first, p := k.job.Assignment(t.Partition()).FirstStage, k.session.View.Partition(t.Partition())
+	if first == nil || p == nil {
+		return stages{}
+	}
+	whole := t.Move
+	isAtStart := state.SameSet(p.Target(), whole.Before) || state.SameSet(p.Target(), first)
+	if !isAtStart || state.SameSet(k.session.RecordedMove(t.Partition()).After, whole.After) {
+		return stages{}
+	}
+	t.Move = &plans.Move{Topic: whole.Topic, Partition: whole.Partition, Before: whole.Before, After: first}
+	return stages{whole: whole, plannedCopies: state.CountWithout(whole.After, whole.Before)}
+}
+
+// followStage ends the first stage of a move once it has done its work. It skips a first stage that Kafka has refused,
+// or that writes no longer need.
+func (k *Reassign) followStage(m *move, p *state.Partition) {
+	if m.whole == nil || p == nil || k.session.View.MovesUnknown {
+		return
+	}
+	first := *m.Move
+	isRunning := k.isRunning(m.Task, p)
+	hasEnded := !p.InFlight() && state.SameSet(p.Replicas, first.After)
+	isInSync := state.CountWithout(state.Without(first.After, first.Before), p.ISR) == 0
+	switch {
+	case hasEnded, isRunning && isInSync:
+		earlier := *m
+		earlier.Task = &step.Task{Topic: m.Topic, Move: &first, Status: step.Submitted}
+		m.earlier = &earlier
+		k.continueFrom(first.After, m, p)
+	case isRunning, m.Status != step.Pending:
+	case m.isRefused, !restoresWrites(k.session, k.job, first):
+		k.continueFrom(first.Before, m, p)
+	}
+}
+
+// continueFrom turns a first stage into a pending move from the given replicas to the planned ones.
+func (k *Reassign) continueFrom(replicas []state.BrokerID, m *move, p *state.Partition) {
+	rest := *m.whole
+	rest.Before = replicas
+	m.Move, m.whole = &rest, nil
+	m.sources, m.receivers = rest.Before, state.Without(rest.After, rest.Before)
+	m.SetStatus(step.Pending)
+	m.Reply, m.Retries = step.Unconfirmed, 0
+	m.copyProgress = copyProgress{counted: m.counted, copyFrom: m.copyFrom, untiered: m.untiered, writeMeter: m.writeMeter}
+	k.meter.updateCopies(m, p)
+	delete(k.throttles.listed, m) // The throttle that is in place does not cover the new receivers.
+	delete(k.intoFailedDir, m)
+}
+
+// noteRefusedStages finds the first stages whose replica list Kafka has refused. It wraps their errors in
+// errFirstStageRefused, so that the loop retries their tasks. The list errs has one entry per task.
+func (k *Reassign) noteRefusedStages(tasks []*step.Task, errs []error) {
+	for i, err := range errs {
+		if m := k.byTask[tasks[i]]; m.whole != nil && errors.Is(err, kerr.InvalidReplicaAssignment) {
+			m.isRefused = true
+			errs[i] = fmt.Errorf("%w: %w", errFirstStageRefused, err)
+		}
+	}
+}
+
+// addOtherStage adds to a report the bytes of the stage that a move is not in.
+func (m *move) addOtherStage(p *event.Progress) {
+	bytes := max(m.remaining.Bytes, 0) * int64(max(m.plannedCopies-m.copies, 0))
+	p.Bytes += bytes
+	if m.whole == nil {
+		p.BytesDone += bytes
+	}
+}
