@@ -29,7 +29,7 @@ func (d *Desired) FitRemedy(r diag.Remedy) diag.Remedy {
 			r.In, text = header+" ("+at.Place()+")", body
 		case at.File != "":
 			existing = append(existing, header+" ("+at.Place()+")")
-		case block.Type == "broker" && len(d.Identities) > 1:
+		case (block.Type == "broker" || block.Type == "defaults") && len(d.Identities) > 1:
 			text = fmt.Sprintf("%s {\n  clusters = [%q]\n  %s\n}", header, d.Cluster.Name, body)
 		}
 		declarations = append(declarations, text)

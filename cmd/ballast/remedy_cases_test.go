@@ -113,6 +113,16 @@ var remedyCases = []remedyCase{
 		setup:   steps(stopping(4)),
 	},
 
+	{
+		purpose: "To spread the undeclared topics", command: "status",
+		cluster: edits(
+			inRacks("a", "b", "c", "a", "b"),
+			withTopic("__consumer_offsets", on{1, 4, 2}), withConfig("__consumer_offsets", state.MinISRConfig, "2"),
+			withTopic("other", on{2, 5}),
+		),
+		hcl: "defaults \"spread\" {\ntopics = [\"other\"]\nundeclared = true\nreplication_factor = 2\n}",
+	},
+
 	// Leaders and balance
 	{
 		purpose: "Then retry the election", command: "elect -auto-approve", onlyCalm: "it is for a later time",

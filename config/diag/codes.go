@@ -169,6 +169,7 @@ var codes = []Code{
 	{Name: "awaits_space", Kind: Limitation},
 	{Name: "awaits_sync", Kind: Limitation, Plural: "wait for replicas that are out of sync"},
 	{Name: "drain_incomplete", Kind: Limitation},
+	{Name: "slow_repair", Kind: Limitation},
 	{Name: "partial_plan", Kind: Limitation},
 	{Name: "what_if", Kind: Limitation},
 	{Name: "copy_too_slow", Kind: Limitation, Off: ByTopic, Needs: Traffic, Plural: "have copies that are too slow"},

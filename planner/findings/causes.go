@@ -41,6 +41,9 @@ func Triage(d *config.Desired, s *state.Snapshot) (causes, others []Finding) {
 				return tp.Topic == f.Topic() && len(p.OutOfSync()) == 0
 			})
 		}
+		if f.risk != nil {
+			f.Remedies = f.risk.spreadRemedies()
+		}
 		if !isCause(&f) {
 			others = append(others, f)
 			continue
@@ -49,6 +52,7 @@ func Triage(d *config.Desired, s *state.Snapshot) (causes, others []Finding) {
 		causes = append(causes, f)
 	}
 	slices.SortStableFunc(causes, func(a, b Finding) int { return slices.Compare(h.weight(c, &b), h.weight(c, &a)) })
+	h.adviseLowerMinISR(d, s, causes)
 	return slices.Concat(missingController(s), causes, MissingVoters(s)), others
 }
 
@@ -99,6 +103,16 @@ func (h harm) effect(s *state.Snapshot, partitions []state.TopicPartition) (text
 		return "Clients can still read. Whether they can write is unknown.\n"
 	}
 	return "Clients can still read and write.\n"
+}
+
+// adviseLowerMinISR adds lowerMinISRAdvice to the first cause that makes partitions refuse writes.
+func (h harm) adviseLowerMinISR(d *config.Desired, s *state.Snapshot, causes []Finding) {
+	for i := range causes {
+		if _, unwritable := h.split(causes[i].Partitions); len(unwritable) > 0 {
+			causes[i].Detail = strings.TrimSpace(causes[i].Detail + "\n" + lowerMinISRAdvice(d, s, s.MinISRs()))
+			return
+		}
+	}
 }
 
 // weight returns the sort key of a cause. A broker whose start brings partitions back online comes first.

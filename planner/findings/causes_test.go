@@ -71,3 +71,13 @@ func TestDisksThatCouldFillDuringAPause(t *testing.T) {
 	equal(t, each(findings.UnguardedDisks(declaring(), s, time.Hour), summary),
 		"These disks could fill during the pause: broker 2 (400 GB free); Copies continue to broker 4, whose free space is unknown")
 }
+
+func TestTriageNamesALowerMinISRUnlessEligibleLeadersAreNeeded(t *testing.T) {
+	refusing := state.Partition{Replicas: ids{1, 2, 3}, ISR: ids{3}, Leader: 3}
+	offline := state.Partition{Replicas: ids{1, 2}, ELR: ids{2}, Leader: state.NoLeader}
+	for want, partitions := range map[int][]state.Partition{1: {refusing}, 0: {refusing, offline}} {
+		causes, _ := findings.Triage(declaring(), down(cluster(topicWith("min.insync.replicas 2", partitions...)), 1, 2))
+		details := each(causes, func(f findings.Finding) string { return f.Detail })
+		equal(t, strings.Count(details, `lower min.insync.replicas to 1 for "a". Acknowledged writes then rest on one disk`), want)
+	}
+}

@@ -340,13 +340,18 @@ func ignoresUnevenRacks(spread config.RackSpread) bool {
 
 // usableBrokers returns the number of brokers that are meant to stay, for each domain that has any.
 func (r *failureRisk) usableBrokers() []int {
+	return lists.Filter(r.usableBrokersByDomain(), func(n int) bool { return n > 0 })
+}
+
+// usableBrokersByDomain is like usableBrokers, but has an entry for every domain.
+func (r *failureRisk) usableBrokersByDomain() []int {
 	sizes := make([]int, len(r.impacts))
 	for _, b := range r.cluster.snapshot.Brokers {
 		if block, n := r.cluster.config.DeclaredBroker(b.ID), r.numberOf.Get(b.ID); n > 0 && !block.Drain && !block.Dead {
 			sizes[n-1]++
 		}
 	}
-	return lists.Filter(sizes, func(n int) bool { return n > 0 })
+	return sizes
 }
 
 // replicasToSurvive returns the lowest replication factor that leaves enough replicas if any one domain fails.

@@ -12,6 +12,7 @@ import (
 // placementRules report what a plan leaves undone, and what can slow down its copies.
 var placementRules = []func(p *placedPlan) []Finding{
 	incompleteRepair,
+	slowRepair,
 	lateRelief,
 	incompleteDrains,
 	stuckPartitions,

@@ -1,0 +1,90 @@
+package findings
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"ballast/config"
+	"ballast/internal/lists"
+	"ballast/internal/phrase"
+	"ballast/state"
+)
+
+// This file names a lower min ISR as the way to end refused writes without waiting for a copy.
+
+// slowRepairSeconds is the duration of a repair from which a plan names that way.
+const slowRepairSeconds = 60
+
+// slowRepair advises a lower min ISR if the plan's copies take long to restore writes.
+func slowRepair(p *placedPlan) []Finding {
+	e := p.plan.Estimate
+	if e.Unwritable == 0 || (e.WritableSeconds < slowRepairSeconds && e.UnknownSizes == 0) {
+		return nil
+	}
+	minISRs := map[string]int{}
+	for i := range p.plan.Changes {
+		if c := &p.plan.Changes[i]; len(c.Assignments) > 0 && p.live.Topic(c.Topic) != nil {
+			before, _ := p.live.Topic(c.Topic).MinISR()
+			minISRs[c.Topic] = c.MinISRDuringMoves(before)
+		}
+	}
+	advice := lowerMinISRAdvice(p.config, p.live, minISRs)
+	if advice == "" {
+		return nil
+	}
+	return []Finding{aboutPlan("slow_repair", "Writes need not wait for the copies", advice)}
+}
+
+// lowerMinISRAdvice returns sentences that say which min ISR lets topics accept writes at once, and at what price. It
+// returns "" if a lower value helps no topic safely. The map has the min ISR of each topic to consider.
+func lowerMinISRAdvice(d *config.Desired, s *state.Snapshot, minISRs map[string]int) string {
+	values := map[string]int{}
+	var topics []string
+	for i := range s.Topics {
+		t := &s.Topics[i]
+		value := writableMinISR(s, t, minISRs[t.Name])
+		isJournal := t.Name == d.Journal.Topic // It must not lose records, and a repair can use a local journal.
+		if value > 0 && !isJournal && !mayNeedEligibleLeaders(s, t) {
+			values[t.Name] = value
+			topics = append(topics, t.Name)
+		}
+	}
+	if len(topics) == 0 {
+		return ""
+	}
+	lowest := slices.Min(lists.Map(topics, func(name string) int { return values[name] }))
+	var edits []string
+	for _, alike := range lists.GroupBy(topics, func(name string) int { return values[name] }) {
+		edits = append(edits, fmt.Sprintf("to %d for %s", values[alike[0]], fewNames(alike)))
+	}
+	disks := "one disk"
+	if lowest > 1 {
+		disks = "only " + phrase.Count(lowest, "disk")
+	}
+	return fmt.Sprintf("To accept writes at once, lower min.insync.replicas %s. "+
+		"Acknowledged writes then rest on %s, so raise it again once the replicas are in sync.",
+		strings.Join(edits, ", and "), disks)
+}
+
+// writableMinISR returns the highest min ISR with which all partitions of a topic that have a leader accept writes. It
+// returns 0 if none of them refuses writes because of a replica that is out of sync.
+func writableMinISR(s *state.Snapshot, t *state.Topic, minISR int) (value int) {
+	for i := range t.Partitions {
+		p := &t.Partitions[i]
+		refusesWrites := p.Leader != state.NoLeader && !s.Writable(p, minISR) && len(p.OutOfSync()) > 0
+		if refusesWrites && (value == 0 || len(p.ISR) < value) {
+			value = len(p.ISR)
+		}
+	}
+	return value
+}
+
+// mayNeedEligibleLeaders reports whether a partition without a leader has eligible leader replicas, or may have some. A
+// change of the topic's min ISR would clear them (KIP-966), and the partition could then lose records.
+func mayNeedEligibleLeaders(s *state.Snapshot, t *state.Topic) bool {
+	_, isUnknown := s.FindUnread(state.PartELR, t.Name)
+	return slices.ContainsFunc(t.Partitions, func(p state.Partition) bool {
+		return p.Leader == state.NoLeader && (isUnknown || len(p.ELR) > 0)
+	})
+}

@@ -1,0 +1,89 @@
+package findings
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"ballast/config"
+	"ballast/config/diag"
+	"ballast/internal/lists"
+	"ballast/internal/phrase"
+	"ballast/internal/wildcard"
+	"ballast/planner/plans"
+	"ballast/state"
+)
+
+// This file has the remedy for undeclared topics that are in too few racks or sites. A repair leaves them like that if
+// a rack has no live broker. No plan and no drift report shows it afterwards, because such topics have no rack rule.
+
+// spreadRemedies returns the declaration that spreads the undeclared topics at risk, or nil if it would move none.
+func (r *failureRisk) spreadRemedies() []diag.Remedy {
+	if r.noun == "broker" {
+		return nil
+	}
+	d, sizes := r.cluster.config, r.usableBrokersByDomain()
+	uneven := lists.Filter(r.exposed[r.effect], func(e exposure) bool {
+		return r.canSpread(r.cluster.snapshot.Partition(e.TopicPartition), sizes)
+	})
+	topics := lists.Filter(exposedTopics(uneven), func(name string) bool { return lacksRackRule(d, name) })
+	if len(topics) == 0 {
+		return nil
+	}
+	const block = "defaults %q {\n  topics     = [%s]\n  undeclared = true\n  replicas { rack_spread = \"even\" }\n}"
+	return []diag.Remedy{{
+		Purpose: "To spread the undeclared topics",
+		Declare: fmt.Sprintf(block, unusedDefaultsName(d, "spread"), strings.Join(lists.Map(topics, strconv.Quote), ", ")),
+		Command: phrase.ApplyCommand.With(phrase.TargetFlags(lists.Map(topics, plans.TopicAddress))...),
+	}}
+}
+
+// canSpread reports whether a healthy partition has at least two more replicas in one domain than in another domain
+// that has a spare broker. The list has the number of usable brokers in each domain.
+func (r *failureRisk) canSpread(p *state.Partition, sizes []int) bool {
+	if p.InFlight() || len(p.OutOfSync()) > 0 {
+		return false
+	}
+	counts := make([]int, len(sizes))
+	for _, id := range p.Replicas {
+		if n := r.numberOf.Get(id); n > 0 {
+			counts[n-1]++
+		}
+	}
+	most := slices.Max(counts)
+	for domain, count := range counts {
+		if count < sizes[domain] && count+2 <= most {
+			return true
+		}
+	}
+	return false
+}
+
+// lacksRackRule reports whether a topic is undeclared, and a named defaults block can give it its first rule for
+// replicas.
+func lacksRackRule(d *config.Desired, topic string) bool {
+	isUndeclaredJournal := topic == d.Journal.Topic && d.Topic(topic) == nil
+	if (d.Mentions(topic) && !isUndeclaredJournal) || wildcard.MatchAny(d.Unmanaged.Exclude, topic) {
+		return false
+	}
+	rules, _ := d.UndeclaredRules(topic)
+	if rules == nil {
+		return true
+	}
+	for attribute := range rules.Lines {
+		if strings.HasPrefix(attribute, "replicas.") {
+			return false
+		}
+	}
+	return rules.Replicas.RackSpread == config.SpreadKeep
+}
+
+// unusedDefaultsName returns a label that no defaults block has: the given name, with a number if needed.
+func unusedDefaultsName(d *config.Desired, name string) string {
+	label := name
+	for n := 2; slices.ContainsFunc(d.Patterns, func(p config.Pattern) bool { return p.Name == label }); n++ {
+		label = fmt.Sprintf("%s-%d", name, n)
+	}
+	return label
+}
