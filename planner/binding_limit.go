@@ -62,13 +62,16 @@ func rateLimit(a config.Apply) plans.Limit {
 func concurrencyLimit(l schedule.Limits, sim *simulation) plans.Limit {
 	moves := lists.Map(sim.moves, func(m *move) *schedule.Move { return &m.Move })
 	isMuchShorter := func() bool { return worthLifting*schedule.Simulate(moves, l, sim.brokers).Seconds < sim.Seconds }
-	if l.Partitions = math.MaxInt; isMuchShorter() {
+	l.Partitions = math.MaxInt
+	if isMuchShorter() {
 		return plans.LimitBatchPartitions
 	}
-	if l.PerBroker *= 4; isMuchShorter() {
+	l.PerBroker *= 4
+	if isMuchShorter() {
 		return plans.LimitMovesPerBroker
 	}
-	if l.Bytes = math.MaxInt64; isMuchShorter() {
+	l.Bytes = math.MaxInt64
+	if isMuchShorter() {
 		return plans.LimitBatchBytes
 	}
 	return ""

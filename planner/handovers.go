@@ -37,7 +37,8 @@ func planHandovers(c *clusterModel, topics []*topicModel) {
 	}
 	for _, h := range handovers {
 		a := moves[h.Move].assignment
-		a.Interim, a.Handover = ledBy(c.topology, a.Before, c.brokers[h.To].ID), true
+		a.Interim = ledBy(c.topology, a.Before, c.brokers[h.To].ID)
+		a.Handover = true
 	}
 }
 

@@ -128,7 +128,9 @@ func planSettings(c *clusterModel, topics []*topicModel, p *plans.Plan, o Option
 
 // planRun adds the steps, verifies them, and compares the cluster before and after. It returns the cluster after
 // the plan, and the simulated run.
-func planRun(c *clusterModel, topics []*topicModel, p *plans.Plan, disks *diskPlan, r *diagnostics) (*state.Snapshot, *simulation) {
+func planRun(
+	c *clusterModel, topics []*topicModel, p *plans.Plan, disks *diskPlan, r *diagnostics,
+) (*state.Snapshot, *simulation) {
 	planHandovers(c, topics)
 	planFirstStages(c, topics, disks)
 
@@ -162,7 +164,10 @@ func estimateRun(c *clusterModel, topics []*topicModel, p *plans.Plan, sim *simu
 }
 
 // reportOnBrokers adds the use of disks and network to the broker table, and reports what placement has not achieved.
-func reportOnBrokers(c *clusterModel, topics []*topicModel, p *plans.Plan, after *state.Snapshot, disks *diskPlan, sim *simulation, r *diagnostics) {
+func reportOnBrokers(
+	c *clusterModel, topics []*topicModel, p *plans.Plan,
+	after *state.Snapshot, disks *diskPlan, sim *simulation, r *diagnostics,
+) {
 	forecast := addUsage(c, after, p)
 	summarizeLogDirs(c, disks.layouts, p)
 
@@ -170,7 +175,8 @@ func reportOnBrokers(c *clusterModel, topics []*topicModel, p *plans.Plan, after
 	for i := range c.brokers {
 		checkLogDirBlocks(&c.brokers[i], r)
 	}
-	r.addFindings(c.declared, findings.DiagnosePlacement(c.declared, c.snapshot, p, placementFacts(c, topics, disks.layouts, sim, forecast, p)))
+	facts := placementFacts(c, topics, disks.layouts, sim, forecast, p)
+	r.addFindings(c.declared, findings.DiagnosePlacement(c.declared, c.snapshot, p, facts))
 }
 
 // checkCompletePlan runs the checks that need the finished plan: what -target leaves out, a default min ISR that

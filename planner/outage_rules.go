@@ -30,7 +30,8 @@ func withoutSurplusDead(
 		for i, id := range list {
 			b := topo.broker(id)
 			down := !b.Alive || slices.Contains(p.Offline, id)
-			inFullestRack := surplus < 0 || topo.compareReplicas(held, b.rackIndex, topo.broker(list[surplus]).rackIndex) >= 0
+			inFullestRack := surplus < 0 ||
+				topo.compareReplicas(held, b.rackIndex, topo.broker(list[surplus]).rackIndex) >= 0
 			if down && !b.drains && !isAwaited(b) && inFullestRack {
 				surplus = i
 			}

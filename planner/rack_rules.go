@@ -27,7 +27,8 @@ func rackRule(c *clusterModel, want *config.Topic) (rule placement.RackSpread, r
 	case config.SpreadDefault:
 	}
 	alive := c.brokersWhere(func(b *brokerModel) bool { return b.Alive })
-	if rackless = c.withoutRack(alive); len(rackless) == len(alive) {
+	rackless = c.withoutRack(alive)
+	if len(rackless) == len(alive) {
 		return placement.SpreadNone, nil
 	}
 	return placement.SpreadEven, rackless

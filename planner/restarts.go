@@ -38,7 +38,8 @@ func findUrgent(c *clusterModel, t *topicModel) (again bool) {
 			if t.urgent == nil {
 				t.urgent = map[int32]bool{}
 			}
-			t.urgent[id], again = true, true
+			t.urgent[id] = true
+			again = true
 		}
 	}
 	return again
@@ -50,7 +51,8 @@ func cannotWait(c *clusterModel, t *topicModel, p *state.Partition) bool {
 	before, after := p.Target(), t.after[p.ID]
 	added := state.Without(after, before)
 	if len(added) == 0 {
-		return len(c.alive(after)) == 0 || (len(after) == 1 && !c.broker(before[0]).Alive)
+		shrinksToOne := len(after) == 1 && !c.broker(before[0]).Alive
+		return len(c.alive(after)) == 0 || shrinksToOne
 	}
 	isFull := func(id state.BrokerID) bool {
 		disk := c.forecast().LogDir(id, p.LogDirs.On(id))
@@ -121,5 +123,7 @@ func costsRack(topo *topology, before, after []state.BrokerID) bool {
 	racksOf := func(list []state.BrokerID) int {
 		return len(lists.SortedUnique(lists.Map(list, func(id state.BrokerID) string { return topo.broker(id).Rack })))
 	}
-	return racksOf(after) < min(len(after), racksOf(before)+max(0, len(after)-len(before)))
+	added := max(0, len(after)-len(before))
+	possible := min(len(after), racksOf(before)+added)
+	return racksOf(after) < possible
 }

@@ -45,7 +45,8 @@ func orderForSpace(c *clusterModel, topics []*topicModel, layouts []*layout) *di
 		m.Disks = &logdirs.Move{Size: m.Space(), Urgency: int(m.Urgency()), Copies: copies[m.partition()]}
 		for _, from := range m.From {
 			l := layouts[from]
-			if dir := l.dirOf(&m.topic.live.Partitions[m.assignment.Partition]); dir != nil && isTight[from] && l.gainsSpaceFrom(m.assignment) {
+			dir := l.dirOf(&m.topic.live.Partitions[m.assignment.Partition])
+			if dir != nil && isTight[from] && l.gainsSpaceFrom(m.assignment) {
 				m.Disks.Frees = append(m.Disks.Frees, logdirs.Location{Broker: &l.Broker, Dir: dir})
 			}
 		}
@@ -102,7 +103,8 @@ func checkDiskSpace(c *clusterModel, disks *diskPlan, sim *simulation, r *diagno
 // space.
 func failDiskFull(c *clusterModel, disks *diskPlan, sim *simulation, r *diagnostics) {
 	first := disks.blocked[0]
-	full := disks.layouts[slices.IndexFunc(disks.layouts, func(l *layout) bool { return &l.Broker == first.Disks.BlockedBy })]
+	blocksFirst := func(l *layout) bool { return &l.Broker == first.Disks.BlockedBy }
+	full := disks.layouts[slices.IndexFunc(disks.layouts, blocksFirst)]
 	var bytes int64
 	var names []state.TopicPartition
 	for _, m := range sim.copiesTo(full.owner) {
@@ -156,9 +158,11 @@ func fitsWithoutRackRule(c *clusterModel, layouts []*layout, t *topicModel, part
 	p := &t.rules.Partitions[partition]
 	others := lists.Filter(c.eligible(t.want), func(at int16) bool {
 		l := layouts[at]
-		return !slices.Contains(t.after[partition], l.owner.ID) && slices.ContainsFunc(l.OpenDirs(), func(d *logdirs.Dir) bool {
-			return logdirs.Fits(p.Size, d.FreeAtEnd(), l.Headroom) && d.FreeAtEnd()-p.Size >= state.DiskReserve(d.Total)
-		})
+		hasRoom := func(d *logdirs.Dir) bool {
+			keepsReserve := d.FreeAtEnd()-p.Size >= state.DiskReserve(d.Total)
+			return keepsReserve && logdirs.Fits(p.Size, d.FreeAtEnd(), l.Headroom)
+		}
+		return !slices.Contains(t.after[partition], l.owner.ID) && slices.ContainsFunc(l.OpenDirs(), hasRoom)
 	})
 	return boundsOf(c.topology, t, p, int(p.RF)) != nil && p.Pin == nil && len(others) >= copies
 }

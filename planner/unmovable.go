@@ -36,7 +36,8 @@ func (u unmovableTopics) addFrom(p *plans.Plan) (added bool) {
 			canStay = !slices.ContainsFunc(p.Scope.KeysOf(address), plans.Key.CanMove)
 		}
 		if canStay {
-			u[name], added = d, true
+			u[name] = d
+			added = true
 		}
 	}
 	return added

@@ -98,11 +98,15 @@ func topFolderOf(dir string) (top, team string) {
 	if info, missing := os.Stat(dir); err != nil || missing != nil || !info.IsDir() {
 		return dir, ""
 	}
-	for top = filepath.Join(dir, "..", ".."); folder != filepath.Dir(folder); top = filepath.Join(top, "..") {
-		team, folder = filepath.Base(folder), filepath.Dir(folder)
+	// Walk up from dir. In each round, top is the relative path of the directory two levels above the folder team.
+	top = filepath.Join(dir, "..", "..")
+	for folder != filepath.Dir(folder) {
+		team = filepath.Base(folder)
+		folder = filepath.Dir(folder)
 		if filepath.Base(folder) == "teams" && files.HasConfiguration(top) && !isIndependent(dir, top, team) {
 			return top, team
 		}
+		top = filepath.Join(top, "..")
 	}
 	return dir, ""
 }

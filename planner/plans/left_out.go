@@ -12,7 +12,7 @@ import (
 // field LeftOut. Nothing else records this, so the answer cannot differ between apply, the summary and drift.
 //
 // The plan's field Unmet answers another question: is the request met once the plan has run? It has each part that is
-// left out, but also work that only has to wait.
+// left out, but also work that waits without an error, such as a drain that is postponed for a repair.
 
 // LeaveOut adds the errors of a part that the plan does not change, so that they do not stop the rest. The caller must
 // have made the plan without that part. The reason goes into Unmet, and is a sentence without a full stop.

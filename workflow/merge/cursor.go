@@ -132,7 +132,8 @@ func Postponed(c journal.Cursor, parts []apply.Left) (after journal.Cursor, isKn
 			continue
 		}
 		isKnown = isKnown && key.Postponed
-		key.Postponed, key.Reason = true, "its run has postponed it"
+		key.Postponed = true
+		key.Reason = "its run has postponed it"
 		if i >= 0 {
 			key.Reason += ", because " + parts[i].Why
 		}
