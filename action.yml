@@ -205,7 +205,7 @@ runs:
           GH_HOST=${GITHUB_SERVER_URL#*://} gh run download "$GITHUB_RUN_ID" --name "ballast-result-$NAME" --dir "$WORK" || true
         fi
         if [ ! -f "$result" ]; then
-          printf '\n### No result\n\nThe job failed or was replaced before it left a result. The next job applies what is missing.\n' > "$result"
+          printf '\n### No result: the next job continues the work\n\nThis job failed or was interrupted before it left a result.\n' > "$result"
         fi
         awk 'NR == 2 && ENVIRON["CLUSTER"] { $1 = $1 " " ENVIRON["CLUSTER"] ":" } 1' "$result" > "$WORK/comment.md"
         printf '\n[The job](%s)\n' "$GITHUB_SERVER_URL/$GH_REPO/actions/runs/$GITHUB_RUN_ID" >> "$WORK/comment.md"

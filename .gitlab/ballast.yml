@@ -176,7 +176,7 @@ report:
     - |
       if [ ! -f "$result" ]; then
         result=$work/result.md
-        printf '\n### No result\n\nThe job failed or was replaced before it left a result. The next job applies what is missing.\n' > "$result"
+        printf '\n### No result: the next job continues the work\n\nThis job failed or was interrupted before it left a result.\n' > "$result"
       fi
       if grep -q '^### Nothing to apply' "$result"; then unchanged=true; fi
       sed "2s/^###/### $CLUSTER:/" "$result" > "$work/comment.md"
