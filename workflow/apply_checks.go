@@ -59,8 +59,14 @@ func (r *applyRun) checkPlan() error {
 // checkUnattendedLosses refuses a plan that deletes records with -auto-approve, if jobs apply merges to the
 // cluster. There, allow_data_loss may be left from an earlier merge, and somebody may have changed the value
 // by hand since. The loss is allowed if -target names its setting, or if its change is still pending.
+//
+// With -local-journal, it is unknown whether jobs apply merges, so the rule applies, too.
 func (r *applyRun) checkUnattendedLosses(ctx context.Context, live *state.Snapshot) error {
-	if !r.request.AutoApprove || r.rehearsal != nil || len(r.ws.Journal.LastRead().Cursors()) == 0 {
+	if !r.request.AutoApprove || r.rehearsal != nil {
+		return nil
+	}
+	getsMerges := len(r.ws.Journal.LastRead().Cursors()) > 0
+	if !getsMerges && r.ws.Options.LocalJournal == "" {
 		return nil
 	}
 	var unnamed []plans.Key
@@ -80,9 +86,13 @@ func (r *applyRun) checkUnattendedLosses(ctx context.Context, live *state.Snapsh
 	if len(unnamed) == 0 {
 		return nil
 	}
+	summary := "This plan deletes records, but no merged commit asks for that"
+	if !getsMerges {
+		summary = "This plan deletes records, and -local-journal hides the merges"
+	}
 	return &apply.Refusal{
 		Code:    "unattended_loss",
-		Summary: "This plan deletes records, but no merged commit asks for that",
+		Summary: summary,
 		Items:   lists.Map(unnamed, plans.Key.Target),
 		Next: "Somebody may have changed these settings by hand. To keep the records, declare the live values.\n" +
 			"To delete them, name each setting with -target, or leave out -auto-approve.",

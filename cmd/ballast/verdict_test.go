@@ -132,3 +132,12 @@ func TestTheLastLineOfAPlanSaysThatApplyWillRefuseIt(t *testing.T) {
 	words := strings.Join(strings.Fields(b.ballast(exitDone, "", "plan")), " ")
 	b.checkText(strings.HasSuffix(words, "apply will refuse."), "true")
 }
+
+func TestALocalJournalDoesNotLoosenConsent(t *testing.T) {
+	b := newBranch(t, topicWith("a", retentionOf("3d"), "allow_data_loss = true"))
+	b.setByHand("a", "retention.ms", "7776000000")
+	local := []string{"apply", "-auto-approve", "-local-journal", t.TempDir()}
+	b.ballast(exitError, "This plan deletes records", local...)
+	b.checkConfig("a", "retention.ms", "7776000000")
+	b.ballast(exitDone, "1 config changed", append(local, "-target", "topic.a:retention.ms")...)
+}
