@@ -291,9 +291,14 @@ func TestABrokerThatStaysSlowIsNamedAndRestsAtTheLowestRate(t *testing.T) {
 	stop := make(chan struct{})
 	l.configureRun = func(o *apply.Options) { o.Stop, o.Foresee = stop, func() time.Duration { return 10 * time.Second } }
 	l.after(10*time.Second, func() { l.SetLink(mb/2, 4) })
-	l.after(4*time.Minute, func() {
-		if l.ForgetRequests(); strings.Contains(l.eventLog(), "lowest rate") {
+	l.after(time.Minute, func() {
+		if strings.Contains(l.eventLog(), "lowest rate") {
 			t.Error("it warns too early")
+		}
+	})
+	l.after(4*time.Minute, func() {
+		if l.ForgetRequests(); !strings.Contains(l.eventLog(), "lowest rate") {
+			t.Error("it warns too late")
 		}
 	})
 	l.after(12*time.Minute, func() {

@@ -35,12 +35,16 @@ type broker struct {
 	rampUntil    time.Time // until then, its rate and its throttles change every second
 	copyingSince time.Time // when its copies began or continued; zero before the first one
 	lowestSince  time.Time // when it fell to the lowest rate; zero if it is faster
+
+	worst delay.Reading // the reading with the highest delay since its rate has last recovered
 }
 
 // Rates are bytes per second.
 const (
 	firstRate = 2_000_000
 	minRate   = 100_000 // the lowest rate, unless the ceiling is lower; producers' writes come on top
+	// shortRise is the rate up to which a broker still counts as being at the lowest rate, once it has fallen to it.
+	shortRise = 4 * minRate
 )
 
 const (
@@ -86,7 +90,7 @@ func (r *Rates) Steer(now time.Time, readings map[state.BrokerID]delay.Reading) 
 		if b.paused {
 			b.copyingSince = now
 		}
-		wasHigh := b.isHigh
+		wasHigh, rateBefore := b.isHigh, b.rate
 		b.addReading(now, readings[id].Ratio())
 		b.paused = b.paused && (b.isHigh || b.isDraining(now))
 		switch {
@@ -97,6 +101,7 @@ func (r *Rates) Steer(now time.Time, readings map[state.BrokerID]delay.Reading) 
 			r.adjust(now, id)
 		}
 		r.noteLowest(now, b)
+		b.noteWorst(readings[id], rateBefore)
 		if throughput, _ := r.throughput(id, quotaWindow); !b.isHigh {
 			b.highest = max(b.highest, min(throughput, r.rateOf(b)))
 			r.highest = max(r.highest, b.highest)
@@ -250,12 +255,20 @@ func (r *Rates) raised(now time.Time, b *broker) float64 {
 
 // noteLowest tracks how long a broker has been at the lowest rate. A small rise does not reset that time.
 func (r *Rates) noteLowest(now time.Time, b *broker) {
-	const shortRise = 4 * minRate
 	switch {
 	case b.used() == 0, b.rate > shortRise:
 		b.lowestSince = time.Time{}
 	case b.rate <= r.floor() && b.lowestSince.IsZero():
 		b.lowestSince = now
+	}
+}
+
+// noteWorst keeps the reading that explains why a broker is slow. The latest reading does not, because slow copies
+// soon bring the delay back down.
+func (b *broker) noteWorst(latest delay.Reading, rateBefore float64) {
+	recovers := b.rate > max(rateBefore, shortRise)
+	if recovers || latest.Delay >= b.worst.Delay {
+		b.worst = latest
 	}
 }
 

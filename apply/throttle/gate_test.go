@@ -903,3 +903,19 @@ func TestARunSpeedsUpWhileOneBrokerDoesAndOthersAreAtTheCeiling(t *testing.T) {
 		t.Errorf("without that broker, the limit is %q", got)
 	}
 }
+
+func TestTheWorstReadingExplainsALowRateUntilTheRateRecovers(t *testing.T) {
+	l := newLink(30 * mb)
+	l.run(300)
+	l.added = time.Second
+	l.run(60)
+	l.added = 0
+	l.step()
+	if r := l.WorstReading(2); r.Delay < time.Second {
+		t.Errorf("just after a delay of a second, the worst reading is %+v", r)
+	}
+	l.run(300)
+	if r := l.WorstReading(2); r.Delay >= time.Second {
+		t.Errorf("after the recovery, the worst reading is still %+v", r)
+	}
+}

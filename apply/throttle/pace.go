@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"ballast/apply/internal/delay"
 	"ballast/internal/phrase"
 	"ballast/state"
 )
@@ -37,7 +38,7 @@ type Pace struct {
 	Gate string `json:"gate,omitempty"`
 	// Behind has the copies that do not catch up with their leader.
 	Behind []state.TopicPartition `json:"falling_behind,omitempty"`
-	// AtLowestRate has the brokers that have copied at the lowest rate for five minutes.
+	// AtLowestRate has the brokers that have copied at the lowest rate for a minute or more.
 	AtLowestRate []state.BrokerID `json:"lowest_rate_brokers,omitempty"`
 }
 
@@ -114,6 +115,15 @@ func (r *Rates) AtLowestRate(now time.Time, atLeast time.Duration) (ids []state.
 	}
 	slices.Sort(ids)
 	return ids
+}
+
+// WorstReading returns the highest write delay of a broker since its rate has last recovered. It is the zero Reading
+// for a broker that has not copied.
+func (r *Rates) WorstReading(id state.BrokerID) delay.Reading {
+	if b := r.brokers[id]; b != nil {
+		return b.worst
+	}
+	return delay.Reading{}
 }
 
 // Report is how the write delay of the slowest broker behaved during the copies of a run.

@@ -50,7 +50,7 @@ const (
 	// unmeasuredAfter is how long measurements can fail before the run says so.
 	unmeasuredAfter = 30 * time.Second
 	// lowestRateFor is how long a broker can copy at the lowest rate before the run warns of it.
-	lowestRateFor = 5 * time.Minute
+	lowestRateFor = time.Minute
 	// paceEvery is how often the pace is written to the journal, where `ballast status` reads it.
 	paceEvery = 15 * time.Second
 )
@@ -123,22 +123,26 @@ func (p *pacer) steer(rates *throttle.Rates) {
 	}
 	rates.Steer(now, readings)
 	p.report(readings, now.Sub(p.measured))
-	p.warnOfLowestRate(rates.AtLowestRate(now, lowestRateFor), readings)
+	p.warnOfLowestRate(rates, now)
 	p.measured = now
 	p.unmeasured = false
 }
 
 // warnOfLowestRate warns of the brokers that have been at the lowest rate for lowestRateFor. It warns of a
 // broker again only after its rate has recovered in between.
-func (p *pacer) warnOfLowestRate(brokers []state.BrokerID, readings map[state.BrokerID]delay.Reading) {
+func (p *pacer) warnOfLowestRate(rates *throttle.Rates, now time.Time) {
+	const format = "Broker %d has copied at the lowest rate for a minute, because its write delay has reached %d ms. " +
+		"Copies slow down as it nears %d ms: the %d ms from before the copies, plus max_write_delay (now %s). " +
+		"Check its load, network and disks. To copy faster anyway, raise max_write_delay for the next run"
+	allowed := p.job.Limits.MaxWriteDelay.Duration()
+	brokers := rates.AtLowestRate(now, lowestRateFor)
 	for _, id := range state.Without(brokers, p.atLowest) {
-		now, before := readings[id].Delay.Milliseconds(), readings[id].Before.Milliseconds()
-		message := fmt.Sprintf("Broker %d has copied at the lowest rate for %.0f minutes, "+
-			"because its write delay stays high: %d ms now, and %d ms before the copies. "+
-			"Check its load, network and disks. "+
-			"To copy faster anyway, raise max_write_delay (now %s) for the next run",
-			id, lowestRateFor.Minutes(), now, before, p.job.Limits.MaxWriteDelay.Duration())
-		p.session.Emit(event.Event{Kind: event.Warning, Brokers: []state.BrokerID{id}, Message: message})
+		r := rates.WorstReading(id)
+		p.session.Emit(event.Event{
+			Kind:    event.Warning,
+			Brokers: []state.BrokerID{id},
+			Message: fmt.Sprintf(format, id, r.Delay.Milliseconds(), r.Limit.Milliseconds(), r.Before.Milliseconds(), allowed),
+		})
 	}
 	p.atLowest = brokers
 }

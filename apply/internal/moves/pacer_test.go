@@ -248,7 +248,7 @@ func TestARunWarnsOnceOfABrokerThatStaysAtTheLowestRate(t *testing.T) {
 		f.measureAfter(2 * time.Second)
 	}
 	ExpectText(t, "at first", f.Said(event.Warning), "")
-	for _, want := range []string{"Broker 1 has copied at the lowest rate for 5 minutes", ""} {
+	for _, want := range []string{"Broker 1 has copied at the lowest rate for a minute", ""} {
 		f.measureAfter(lowestRateFor)
 		ExpectText(t, "warning", f.Said(event.Warning), want)
 		Expect(t, "in the pace", fmt.Sprint(f.pacer.pace().AtLowestRate), "[1]")
