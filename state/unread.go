@@ -286,6 +286,12 @@ func (s *Snapshot) NoBrokerAnswers() bool {
 	return len(s.LiveBrokers()) > 0 && !slices.ContainsFunc(s.LiveBrokers(), answers)
 }
 
+// LacksController reports whether the list of moves, which only the controller has, did not arrive in time.
+func (s *Snapshot) LacksController() bool {
+	u, _ := s.FindUnread(PartReassignments, "")
+	return u.Cause == CauseTimeout
+}
+
 // AddUnread appends entries to s.Unread, and skips any that are already listed.
 func (s *Snapshot) AddUnread(list ...Unread) {
 	for _, u := range list {

@@ -143,7 +143,10 @@ func (r *applyRun) confirmNewPlan(ctx context.Context, planned Planned) error {
 	if r.Plan.Empty() || r.rehearsal != nil || r.request.AutoApprove {
 		return nil
 	}
-	return r.request.Confirm("Apply this plan to " + r.ws.describeCluster() + "?")
+	if err := r.request.Confirm("Apply this plan to " + r.ws.describeCluster() + "?"); err != nil {
+		return err
+	}
+	return r.ws.requireController(ctx) // The answer can have taken hours.
 }
 
 // useNewPlan shows a plan that was just made. It returns an error if the plan cannot be applied.
@@ -198,7 +201,10 @@ func (r *applyRun) checkDirOfPlan() error {
 // only if they concern that plan, which approve checks later.
 func (r *applyRun) connectForOlderPlan(ctx context.Context) error {
 	r.ws.scope = plans.Only()
-	return r.ws.connect(ctx)
+	if err := r.ws.connect(ctx); err != nil {
+		return err
+	}
+	return r.ws.requireController(ctx)
 }
 
 // openJournal opens the journal that the run writes to. A rehearsal gets a temporary one.
@@ -248,6 +254,7 @@ func (r *applyRun) run(ctx context.Context, o apply.Options) (apply.Result, erro
 	if ctx.Err() != nil {
 		return apply.Result{}, diag.Interrupted()
 	}
+	r.ws.Client.LimitWaitForController(0) // A run that has begun waits up to gate_timeout.
 	// The run outlives ctx, because it must still record what it leaves behind.
 	o.Stop = ctx.Done()
 	result, err := r.request.Execute(context.WithoutCancel(ctx), o)

@@ -4,7 +4,6 @@ import (
 	"context"
 	"maps"
 	"slices"
-	"time"
 
 	"ballast/apply/journal"
 	"ballast/config"
@@ -49,12 +48,9 @@ func (c *Cluster) Close() { c.ws.close() }
 // String names the cluster for a confirmation prompt: `cluster "prod" (id "4L6g")`.
 func (c *Cluster) String() string { return c.ws.describeCluster() }
 
-// controllerTimeout is how long status and pause wait for the controller. A failover takes a few seconds.
-const controllerTimeout = 15 * time.Second
-
 // StatusSource returns what status.Read needs to report on the cluster.
 func (c *Cluster) StatusSource() status.Source {
-	c.Client.LimitWaitForController(controllerTimeout)
+	c.Client.LimitWaitForController(urgentControllerTimeout)
 	return status.Source{
 		Cluster: measuredCluster{Client: c.Client, Traffic: c.traffic, ws: c.ws},
 		Journal: c.Journal,

@@ -230,6 +230,9 @@ func (ws *workspace) readLiveForImport(ctx context.Context, isNew bool) (*state.
 	}
 	snap, err := ws.Client.Snapshot(ctx)
 	if err == nil {
+		err = controllerError(snap.Unread...)
+	}
+	if err == nil {
 		err = ws.Client.AddAccess(ctx, snap)
 	}
 	if err == nil {

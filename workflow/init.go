@@ -65,6 +65,9 @@ func (ws *workspace) readForInit(ctx context.Context) (*config.Cluster, *state.S
 		return nil, nil, err
 	}
 	live, err := ws.Client.Snapshot(ctx)
+	if err == nil {
+		err = controllerError(live.Unread...)
+	}
 	if err != nil {
 		return nil, nil, ReadError(ctx, err)
 	}

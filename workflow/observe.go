@@ -73,14 +73,17 @@ func (ws *workspace) loadWithSnapshot(load func()) planner.Options {
 	return options
 }
 
-// openForPlan connects to the cluster and opens its journal. It does nothing if the workspace is already
-// connected.
+// openForPlan connects to the cluster, checks that it has a controller, and opens its journal. It does nothing if the
+// workspace is already connected.
 func (ws *workspace) openForPlan(ctx context.Context) error {
 	if ws.Client != nil {
 		return nil
 	}
 	if err := ws.dial(ctx); err != nil {
 		return diag.WithCode(codeUnreachable, err)
+	}
+	if err := ws.requireController(ctx); err != nil {
+		return err
 	}
 	return diag.WithCode("journal_unusable", ws.openJournal(ctx, nil))
 }
@@ -132,6 +135,9 @@ func (seen *observation) readLive(ctx context.Context, ws *workspace, t *traffic
 	}
 	d := ws.Loaded.Desired
 	snap, err := ws.readCluster(ctx, t, seen.options)
+	if err == nil {
+		err = controllerError(snap.Unread...)
+	}
 	if err == nil {
 		err = ws.Client.CheckTopics(ctx, snap, declaredNames(d))
 	}

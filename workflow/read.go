@@ -14,13 +14,16 @@ import (
 // This file has the commands that only read a cluster or a snapshot file, and make no plan.
 
 // Snapshot reads the live cluster with its ACLs, offsets, traffic and last applied commits. It fails if the
-// cluster block has errors, or if the cluster cannot be reached. Parts that cannot be read are listed in the
-// snapshot.
+// cluster block has errors, or if the cluster cannot be reached or has no controller. Parts that cannot be read are
+// listed in the snapshot.
 func Snapshot(ctx context.Context, o Options) (*state.Snapshot, error) {
 	ws := newWorkspace(o)
 	defer ws.close()
 	ws.needOnly()
 	snap, err := ws.takeSnapshot(ctx)
+	if err == nil {
+		err = controllerError(snap.Unread...)
+	}
 	if err != nil {
 		return nil, err
 	}

@@ -106,6 +106,9 @@ func (ws *workspace) dial(ctx context.Context) (err error) {
 		return err
 	}
 	ws.Client, err = dial(ctx, ws.Options.Connect, ws.Loaded.Desired)
+	if err == nil && !ws.Options.Connect.Embedded {
+		ws.Client.LimitWaitForController(controllerTimeout)
+	}
 	return err
 }
 
@@ -171,13 +174,13 @@ func (ws *workspace) takeSnapshot(ctx context.Context) (*state.Snapshot, error) 
 	if err == nil {
 		err = ws.Client.AddAccess(ctx, snap)
 	}
-	if err == nil {
+	if err == nil && !snap.LacksController() {
 		err = ws.Client.AddValues(ctx, snap, state.ValueKinds)
+		ws.Client.AddFixedOverrides(ctx, snap)
 	}
 	if err != nil {
 		return nil, ReadError(ctx, err)
 	}
-	ws.Client.AddFixedOverrides(ctx, snap)
 	ws.Client.AddVoters(ctx, snap)
 	snap.ClusterName = ws.Loaded.Desired.Cluster.Name
 	return ws.Loaded.Desired.Cluster.EffectiveSnapshot(snap), nil
@@ -195,7 +198,11 @@ func (ws *workspace) describeCluster() string {
 // warnOfUnread shows a warning for the parts of a snapshot that could not be read. It is for commands whose
 // result does not list them.
 func (ws *workspace) warnOfUnread(snap *state.Snapshot) {
-	ws.show(findings.Unread(snap.UnexpectedUnread())...)
+	controller, others := findings.MissingController(snap.UnexpectedUnread())
+	for _, f := range controller {
+		ws.show(f.Warning())
+	}
+	ws.show(findings.Unread(others)...)
 }
 
 // unreadWarnings returns the warnings about one part of the cluster that could not be read.
@@ -211,6 +218,8 @@ func ReadError(ctx context.Context, err error) error {
 		return diag.Interrupted()
 	case errors.As(err, new(*diag.Failure)):
 		return err
+	case errors.Is(err, state.ErrNoController):
+		return controllerError(state.NewUnread(state.PartReassignments, "", err))
 	case isConnectionFailure(err):
 		return diag.FailAt(diag.Source{}, codeUnreachable, "Cannot connect to the brokers", "%s", withAdvice(err))
 	}

@@ -41,6 +41,9 @@ func runCancel(c *cli.Context) error {
 		return err
 	}
 	defer cluster.Close()
+	if err := cluster.RequireController(c.Context); err != nil {
+		return err
+	}
 	if err := confirmCancel(c, cluster); err != nil {
 		return err
 	}

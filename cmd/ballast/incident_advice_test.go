@@ -46,31 +46,6 @@ func TestAFailedRackOrSiteIsOneCauseWithOneRemedy(t *testing.T) {
 	}
 }
 
-func TestAMissingControllerIsNamedFirstAndSoon(t *testing.T) {
-	t.Parallel()
-	for _, c := range []struct {
-		command string
-		scene   scene
-		code    int
-	}{
-		{"status", scene{before: withJournal}, exitDone},
-		{"pause", scene{before: withJournal}, exitDone},
-		{"pause", scene{after: stoppedApply}, exitPartWay},
-		{"pause", scene{}, exitError},
-	} {
-		onRemote(t, c.scene, func(r *remote) {
-			for _, key := range []kmsg.Key{kmsg.ListPartitionReassignments, kmsg.DescribeQuorum, kmsg.CreateTopics, kmsg.IncrementalAlterConfigs} {
-				r.InjectFault(sandbox.Fault{Key: key.Int16(), Delay: time.Hour})
-			}
-			o := r.run(c.command)
-			first, _, _ := strings.Cut(o.errOut+o.out, "\n")
-			if o.code != c.code || o.took > 30*time.Second || !strings.Contains(first, "No controller answers") {
-				t.Errorf("%s: want exit %d within 30s, and the controller first:\n%s", c.command, c.code, o)
-			}
-		})
-	}
-}
-
 func TestAPauseWaitsForTheFailoverOfAnyBroker(t *testing.T) {
 	t.Parallel()
 	for _, id := range (on{1, 2, 3, 4}) {

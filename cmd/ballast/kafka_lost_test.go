@@ -105,12 +105,12 @@ func pauseOutlastsFailures(t *testing.T, s *story) {
 
 	must(s.kafka.Pause(realkafka.ControllerID))
 	defer func() { must(s.kafka.Resume(realkafka.ControllerID)) }()
-	for _, command := range []string{"status", "pause"} {
+	for _, command := range []string{"status", "pause", "drift"} {
 		cmd, out := s.command(command)
 		began := time.Now()
 		_ = cmd.Run()
 		t.Logf("%s took %s:\n%s", command, time.Since(began), out)
-		if first, _, _ := strings.Cut(out.String(), "\n"); !strings.Contains(first, "No controller answers") {
+		if first, _, _ := strings.Cut(strings.TrimSpace(out.String()), "\n"); !strings.Contains(first, "No controller answers") {
 			t.Errorf("%s starts with %q, want the controller", command, first)
 		}
 	}

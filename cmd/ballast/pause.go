@@ -54,7 +54,12 @@ func runPause(c *cli.Context) error {
 	}
 	defer cluster.Close()
 	length := cmp.Or(c.Duration("for"), defaultPause)
-	lacksController := !c.IsSet("lock-timeout") && !cluster.CheckController(c.Context)
+	lacksController := false
+	if c.IsSet("lock-timeout") {
+		cluster.Client.LimitWaitForController(0)
+	} else {
+		lacksController = !cluster.CheckController(c.Context)
+	}
 	result, err := runOn(c, cluster, onlyWarnings(c), func(ctx context.Context, env apply.Env) (apply.PauseResult, error) {
 		if lacksController {
 			var cancel context.CancelFunc

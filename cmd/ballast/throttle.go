@@ -46,6 +46,9 @@ func runThrottle(c *cli.Context) error {
 		return err
 	}
 	defer cluster.Close()
+	if err := cluster.RequireController(c.Context); err != nil {
+		return err
+	}
 	return clearThrottles(c, cluster)
 }
 

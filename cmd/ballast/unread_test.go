@@ -388,6 +388,7 @@ func TestAVerdictSaysWhichFactItLacks(t *testing.T) {
 		return sandbox.Fault{Key: key, Brokers: brokers, Delay: time.Hour}
 	}
 	logDirs, moves, configs := state.DescribeLogDirsAPI.Key, state.ListReassignmentsAPI.Key, kmsg.DescribeConfigs.Int16()
+	deniedMoves := sandbox.Fault{Key: moves, Code: kerr.ClusterAuthorizationFailed.Code}
 	failedDir := scene{after: func(r *remote) { r.must(r.FailLogDir(3, "")) }}
 	throttled := scene{after: func(r *remote) { r.setConfig(state.TopicResource, "orders", state.LeaderList, "0:1") }}
 	moving := scene{after: func(r *remote) {
@@ -404,9 +405,9 @@ func TestAVerdictSaysWhichFactItLacks(t *testing.T) {
 		says    string
 	}{
 		"a failed log dir":        {failedDir, hang(logDirs, 3), "drift", exitError, "Cannot read the log dirs of broker 3"},
-		"a leftover throttle":     {throttled, hang(moves), "drift", exitError, "Cannot read the moves in progress"},
-		"moves, and nothing lags": {scene{}, hang(moves), "drift", exitDone, "No drift in the parts that could be read"},
-		"a move":                  {moving, hang(moves), "drift", exitError, `Moves can be in progress for topic "orders"`},
+		"a leftover throttle":     {throttled, deniedMoves, "drift", exitError, "Cannot read the moves in progress"},
+		"moves, and nothing lags": {scene{}, deniedMoves, "drift", exitDone, "No drift in the parts that could be read"},
+		"a move":                  {moving, deniedMoves, "drift", exitError, `Moves can be in progress for topic "orders"`},
 		"the end of a drain":      {drained, hang(configs, 5), "plan", exitError, "Cannot compare the cordon of broker 5"},
 		"the brokers' policies":   {newTopic, hang(kmsg.CreateTopics.Int16()), "plan", exitDone, "Cannot read which changes the brokers accept"},
 		"a controller's id":       {scene{}, hang(state.DescribeQuorumAPI.Key), "check -without-broker 1000", exitChanges, "the KRaft quorum"},
@@ -424,7 +425,10 @@ func TestAVerdictSaysWhichFactItLacks(t *testing.T) {
 
 func TestAStopIsNotSafeWithoutTheMovesAndTheQuorum(t *testing.T) {
 	t.Parallel()
-	for api, says := range map[state.API]string{state.ListReassignmentsAPI: "the moves in progress", state.DescribeQuorumAPI: "the KRaft quorum"} {
+	for api, says := range map[state.API]string{
+		state.ListReassignmentsAPI: "No controller answers",
+		state.DescribeQuorumAPI:    "Cannot read the KRaft quorum",
+	} {
 		onRemote(t, scene{}, func(r *remote) {
 			hosted := strings.Replace(remoteConfig, `{ bootstrap = ["`+forwardedPort+`"] }`, "{\nbootstrap = [\""+forwardedPort+"\"]\nplace_replicas = false\n}", 1)
 			r.must(os.WriteFile(filepath.Join(r.dir, "main.hcl"), []byte(hosted), 0o600))
@@ -432,8 +436,8 @@ func TestAStopIsNotSafeWithoutTheMovesAndTheQuorum(t *testing.T) {
 			r.expect(exitDone, "check -without-broker 3", "the cluster does not offer it")
 			remove()
 			r.InjectFault(sandbox.Fault{Key: api.Key, Delay: time.Hour})
-			if o := r.run("check -without-broker 3"); o.code != exitChanges || !strings.Contains(o.out, "Cannot read "+says) {
-				t.Errorf("got %+v, want o.code = exitChanges and %q in o.out", o, "Cannot read "+says)
+			if o := r.run("check -without-broker 3"); o.code != exitChanges || !strings.Contains(o.out, says) {
+				t.Errorf("got %+v, want o.code = exitChanges and %q in o.out", o, says)
 			}
 		})
 	}

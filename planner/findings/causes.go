@@ -53,7 +53,8 @@ func Triage(d *config.Desired, s *state.Snapshot) (causes, others []Finding) {
 	}
 	slices.SortStableFunc(causes, func(a, b Finding) int { return slices.Compare(h.weight(c, &b), h.weight(c, &a)) })
 	h.adviseLowerMinISR(d, s, causes)
-	return slices.Concat(missingController(s), causes, MissingVoters(s)), others
+	controller, _ := MissingController(s.Unread)
+	return slices.Concat(controller, causes, MissingVoters(s)), others
 }
 
 func isCause(f *Finding) bool {

@@ -2,7 +2,9 @@ package findings
 
 import (
 	"fmt"
+	"strings"
 
+	"ballast/internal/lists"
 	"ballast/internal/phrase"
 	"ballast/planner/plans"
 	"ballast/state"
@@ -18,21 +20,31 @@ const VoterDown = "voter_down"
 const replaceVote = "add another voter and remove this one, " +
 	"with kafka-metadata-quorum add-controller and remove-controller"
 
-// NoController is the finding for a cluster whose brokers answer, but whose controller does not.
-var NoController = Finding{
-	Code:    "no_controller",
-	Summary: "No controller answers",
-	Detail: "The brokers get no answer from it, so no partition gets a new leader, and ballast can change nothing. " +
-		"Brokers that have failed since then still count as alive. " +
-		"Start a majority of the controllers or of ZooKeeper, or check their load and their network.",
-}
+// NoController is the code of the finding about a cluster whose brokers answer, but whose controller does not.
+const NoController = "no_controller"
 
-// missingController returns NoController if the list of moves, which only the controller has, did not arrive in time.
-func missingController(s *state.Snapshot) []Finding {
-	if u, _ := s.FindUnread(state.PartReassignments, ""); u.Cause == state.CauseTimeout {
-		return []Finding{NoController}
+// MissingController returns the finding NoController if the unread parts of a cluster show that, and otherwise none.
+// The second result has the parts that are unread for other reasons.
+func MissingController(unread []state.Unread) (found []Finding, others []state.Unread) {
+	s := state.Snapshot{Unread: unread}
+	if !s.LacksController() {
+		return nil, unread
 	}
-	return nil
+	f := Finding{
+		Code:    NoController,
+		Summary: "No controller answers",
+		Detail: "The brokers get no answer from it, so no partition gets a new leader, and ballast can change nothing. " +
+			"Brokers that have failed since then still count as alive. " +
+			"Start a majority of the controllers or of ZooKeeper, or check their load and their network.",
+	}
+	moves, _ := s.FindUnread(state.PartReassignments, "")
+	if address, isKnown := strings.CutPrefix(moves.Reason, state.ErrNoController.Error()+": "); isKnown {
+		f.Detail += "\nThe last controller: " + phrase.Safe(address)
+	}
+	others = lists.Filter(unread, func(u state.Unread) bool {
+		return u.What != state.PartReassignments && u.Reason != state.ErrNoController.Error()
+	})
+	return []Finding{f}, others
 }
 
 // MissingVoters returns one finding if voters are down or lag, and otherwise none.

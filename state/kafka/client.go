@@ -14,6 +14,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+	"golang.org/x/sync/singleflight"
 
 	"ballast/internal/lists"
 	"ballast/state"
@@ -53,10 +54,12 @@ type Client struct {
 	// coordinators maps the name of a group to the state.BrokerID of the broker that listed it.
 	coordinators sync.Map
 
-	// controllerTimeout is 0 unless LimitWaitForController was called.
-	controllerTimeout time.Duration
-	// controllerMissedAt is when a read last exceeded controllerTimeout, in Unix nanoseconds.
+	// controllerLimit is the time.Duration that LimitWaitForController has set.
+	controllerLimit atomic.Int64
+	// controllerMissedAt is when a read has last found no controller, in Unix nanoseconds.
 	controllerMissedAt atomic.Int64
+	// zooKeeperProbe has the request of checkZooKeeper that is in progress.
+	zooKeeperProbe singleflight.Group
 }
 
 // Dial connects to a cluster: it tries all bootstrap addresses at once and takes

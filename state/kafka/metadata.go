@@ -3,6 +3,7 @@ package kafka
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -49,7 +50,8 @@ func (c *Client) RefreshMetadata(ctx context.Context, previous *state.Snapshot) 
 
 func (c *Client) poll(ctx context.Context, read topicReader) (*state.Snapshot, error) {
 	s, errs, err := c.withMoves(ctx, read, c.rereadEnded)
-	if err = cmp.Or(err, cmp.Or(lists.Filter(errs, isUnanswered)...), ctx.Err()); err != nil {
+	isMissing := func(err error) bool { return isUnanswered(err) || errors.Is(err, state.ErrNoController) }
+	if err = cmp.Or(err, cmp.Or(lists.Filter(errs, isMissing)...), ctx.Err()); err != nil {
 		return nil, err
 	}
 	return s, nil
@@ -79,6 +81,7 @@ func (c *Client) withMoves(
 		var after []state.OngoingReassignment
 		if state.CauseOf(movesErr) != state.CauseTimeout { // Do not wait for a second timeout.
 			after, movesErr = c.movesIfOffered(ctx)
+			movesErr = cmp.Or(c.checkZooKeeper(ctx, s.Topics), movesErr)
 		}
 		if movesErr != nil {
 			s.Unread = append(s.Unread, state.NewUnread(state.PartReassignments, "", movesErr))

@@ -15,8 +15,12 @@ import (
 
 // Reassignments lists the moves in flight, sorted by topic and partition (KIP-455). It needs
 // Describe on the cluster. It fails if the request is refused or not answered.
-func (c *Client) Reassignments(ctx context.Context) ([]state.OngoingReassignment, error) {
-	return withinControllerLimit(ctx, c, c.readReassignments)
+func (c *Client) Reassignments(ctx context.Context) (moves []state.OngoingReassignment, err error) {
+	err = c.unlessJustMissed(ctx, func(ctx context.Context) (err error) {
+		moves, err = c.readReassignments(ctx)
+		return err
+	})
+	return moves, err
 }
 
 func (c *Client) readReassignments(ctx context.Context) ([]state.OngoingReassignment, error) {

@@ -14,8 +14,12 @@ import (
 
 // Voters returns the voters of the KRaft metadata quorum, sorted by id, or none if the cluster has no such quorum. It
 // needs Describe on the cluster. It fails if the request is refused or not answered.
-func (c *Client) Voters(ctx context.Context) ([]state.Voter, error) {
-	return withinControllerLimit(ctx, c, c.readVoters)
+func (c *Client) Voters(ctx context.Context) (voters []state.Voter, err error) {
+	err = c.awaitController(ctx, func(ctx context.Context) (err error) {
+		voters, err = c.readVoters(ctx)
+		return err
+	})
+	return voters, err
 }
 
 func (c *Client) readVoters(ctx context.Context) ([]state.Voter, error) {
@@ -46,8 +50,11 @@ func (c *Client) readVoters(ctx context.Context) ([]state.Voter, error) {
 
 // AddVoters sets s.Voters, or records in s.Unread why they could not be read.
 func (c *Client) AddVoters(ctx context.Context, s *state.Snapshot) {
-	var err error
-	if s.Voters, err = c.Voters(ctx); err != nil {
+	err := state.ErrNoController
+	if !s.LacksController() || c.usesZooKeeper() {
+		s.Voters, err = c.Voters(ctx)
+	}
+	if err != nil {
 		s.AddUnread(state.NewUnread(state.PartQuorum, "", err))
 	}
 }

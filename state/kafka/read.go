@@ -128,49 +128,6 @@ func (c *Client) readFromAny() requester {
 	}
 }
 
-// readFromController runs a read that only the controller can serve. It asks any broker first,
-// since with KRaft every broker forwards such a read. With ZooKeeper, the other brokers answer
-// NotController, and the retry goes to the controller itself.
-func (c *Client) readFromController(ctx context.Context, read func(requester) error) error {
-	from := c.readFromAny()
-	return retryOn(ctx, []error{kerr.NotController}, func(isRetry bool) error {
-		if isRetry {
-			_, controller, err := c.liveBrokers(ctx)
-			if err != nil {
-				return err
-			}
-			from = c.readFrom(controller)
-		}
-		return read(from)
-	})
-}
-
-// LimitWaitForController makes Reassignments and Voters fail with state.ErrNoController after the given time. After
-// that, calls fail immediately for the same length of time, so that a command waits only once. Call it before the
-// first read.
-func (c *Client) LimitWaitForController(limit time.Duration) { c.controllerTimeout = limit }
-
-// withinControllerLimit runs a read with the timeout that LimitWaitForController has set, if any.
-func withinControllerLimit[T any](
-	ctx context.Context, c *Client, read func(context.Context) ([]T, error),
-) ([]T, error) {
-	if c.controllerTimeout == 0 {
-		return read(ctx)
-	}
-	if time.Since(time.Unix(0, c.controllerMissedAt.Load())) < c.controllerTimeout {
-		return nil, state.ErrNoController
-	}
-	limited, cancel := context.WithTimeout(ctx, c.controllerTimeout)
-	defer cancel()
-	list, err := read(limited)
-	isMissed := state.CauseOf(err) == state.CauseTimeout || isAny(err, []error{kerr.NotController, kerr.RequestTimedOut})
-	if isMissed && ctx.Err() == nil {
-		c.controllerMissedAt.Store(time.Now().UnixNano())
-		return nil, state.ErrNoController
-	}
-	return list, err
-}
-
 // coordinatorChanges are the errors of a group's coordinator that is starting or has moved.
 var coordinatorChanges = []error{
 	kerr.NotCoordinator,

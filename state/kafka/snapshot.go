@@ -85,6 +85,10 @@ func (c *Client) addTopicConfigs(ctx context.Context, s *state.Snapshot) []state
 	for i := range s.Topics {
 		resources[i] = state.ConfigResource{Type: state.TopicResource, Name: s.Topics[i].Name}
 	}
+	if c.usesZooKeeper() && s.LacksController() {
+		// The requests could hang, and block threads of the brokers: see checkZooKeeper.
+		return unreadable(state.PartTopicConfig, resources, slices.Repeat([]error{state.ErrNoController}, len(resources)))
+	}
 	values, errs, _ := c.Configs(ctx, resources, nil)
 	for i := range s.Topics {
 		s.Topics[i].Config = values[i]

@@ -26,7 +26,7 @@ func (s *Session) reportIfSlow(what string) (done func()) {
 			case <-answered:
 				return
 			case <-time.After(wait):
-				s.Warn("Waiting for %s for %s. A broker may hang, or be failing over", what, phrase.Round(time.Since(began)))
+				s.Warn("Waiting for %s for %s. A broker or the controller may hang", what, phrase.Round(time.Since(began)))
 			}
 		}
 	})

@@ -60,8 +60,9 @@ func Make(seen Observation, o Options) (*Report, error) {
 	}
 	c := checker{Observation: seen, brokers: all, stopping: stopping, accept: o.Accept, hosted: d.Cluster.Hosted}
 	partitions, accepted := c.partitionFindings()
-	needed, notNeeded := c.unreadFindings(unread)
-	reasons := slices.Concat(c.missingBrokers(), c.quorumFindings(), needed, partitions)
+	controller, otherUnread := missingController(unread)
+	needed, notNeeded := c.unreadFindings(otherUnread)
+	reasons := slices.Concat(controller, c.missingBrokers(), c.quorumFindings(), needed, partitions)
 	if seen.Snapshot.NotOffered.Replicas && len(stopping) > 0 {
 		const summary = "The cluster does not list its replicas, so the effect of a stop is unknown"
 		reasons = []Finding{{Code: NotOffered, Summary: summary}}
@@ -249,6 +250,15 @@ func (c checker) emptyBrokers(d *config.Desired) (warnings []Finding) {
 		}
 	}
 	return warnings
+}
+
+// missingController is findings.MissingController, with the findings of a check.
+func missingController(unread []state.Unread) (found []Finding, others []state.Unread) {
+	causes, others := findings.MissingController(unread)
+	for _, f := range causes {
+		found = append(found, Finding{Code: NoController, Summary: f.Summary, Detail: f.Detail})
+	}
+	return found, others
 }
 
 // missingBrokers names the brokers that should run and do not. A broker that is down and has no

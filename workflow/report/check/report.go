@@ -70,6 +70,7 @@ const (
 	BrokerEmpty        Code = findings.BrokerEmpty // The broker is down, but has no replicas. This is only a warning.
 	BrokerSilent       Code = "broker_silent"      // The broker is listed as alive, but does not answer.
 	NotDrained         Code = "not_drained"        // The broker drains, and still has replicas. This is only a warning.
+	NoController       Code = findings.NoController
 	QuorumLost         Code = "quorum_lost"
 	VoterDown          Code = findings.VoterDown
 	Unknown            Code = "unknown"

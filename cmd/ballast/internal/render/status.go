@@ -104,12 +104,7 @@ func writeProgress(t *layout.Writer, d *status.Report) {
 
 // statusNotices returns the errors and warnings of a status report, except its causes.
 func statusNotices(d *status.Report, o layout.Options) []diag.Diagnostic {
-	unread := d.UnexpectedUnread()
-	if d.Causes > 0 && d.Findings[0].Code == findings.NoController.Code {
-		unread = slices.DeleteFunc(unread, func(u state.Unread) bool {
-			return u.What == state.PartReassignments || u.What == state.PartQuorum
-		})
-	}
+	_, unread := findings.MissingController(d.UnexpectedUnread()) // A missing controller is among the causes.
 	return slices.Concat(
 		findingNotices(d, o),
 		paceNotices(d.Progress, o),

@@ -1,0 +1,175 @@
+package kafka
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"ballast/internal/lists"
+	"ballast/state"
+)
+
+// This file reads from the controller, and decides when a cluster has none. Brokers keep answering without one, from
+// metadata that no longer changes.
+//
+// With KRaft, a broker holds a request for the controller for a minute, and then answers REQUEST_TIMED_OUT. With
+// ZooKeeper, brokers answer NOT_CONTROLLER until one of them has taken over. If ZooKeeper itself is down, the last
+// controller still lists the moves, but every request for a topic's configs hangs.
+
+// LimitWaitForController sets how long reads wait for the controller before they fail with state.ErrNoController.
+// Within that time they try again, so that a restart or a failover is no error. With 0, which is the default, reads
+// wait as long as for a slow broker, and try again only for a few seconds.
+func (c *Client) LimitWaitForController(limit time.Duration) { c.controllerLimit.Store(int64(limit)) }
+
+// CheckController returns state.ErrNoController if the cluster has no working controller. It returns nil if that cannot
+// be found out, as on a cluster that denies or lacks the request.
+func (c *Client) CheckController(ctx context.Context) error {
+	if _, err := c.movesIfOffered(ctx); errors.Is(err, state.ErrNoController) {
+		return err
+	}
+	if !c.usesZooKeeper() {
+		return nil
+	}
+	s, err := c.topicsFrom(ctx, anyBroker, nil)
+	if err != nil {
+		return nil
+	}
+	return c.checkZooKeeper(ctx, s.Topics)
+}
+
+// readFromController runs a read that only the controller can serve. It asks any broker first,
+// since with KRaft every broker forwards such a read. With ZooKeeper, the other brokers answer
+// NotController, and the retry goes to the controller itself.
+func (c *Client) readFromController(ctx context.Context, read func(requester) error) error {
+	return retryOn(ctx, []error{kerr.NotController}, func(isRetry bool) error {
+		if !isRetry {
+			return read(c.readFromAny())
+		}
+		_, controller, err := c.liveBrokers(ctx)
+		if err != nil {
+			return err
+		}
+		err = read(c.readFrom(controller))
+		if cause := state.CauseOf(err); cause.IsConnectionFailure() || cause == state.CauseDown {
+			return deadControllerError{err}
+		}
+		return err
+	})
+}
+
+// deadControllerError says that the broker which the metadata names as the controller cannot be reached. The metadata
+// names a dead controller until its ZooKeeper session has expired. The error counts as kerr.NotController.
+type deadControllerError struct{ error }
+
+func (e deadControllerError) Unwrap() []error { return []error{e.error, kerr.NotController} }
+
+// controllerChanges are the errors of a controller that is gone or has moved.
+var controllerChanges = []error{kerr.NotController, kerr.RequestTimedOut}
+
+// awaitController runs a read for the controller as LimitWaitForController describes.
+func (c *Client) awaitController(ctx context.Context, read func(context.Context) error) error {
+	limit := time.Duration(c.controllerLimit.Load())
+	if limit == 0 {
+		err := read(ctx)
+		if isAny(err, controllerChanges) {
+			return noController(err)
+		}
+		return err
+	}
+	limited, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+	var lastChange error
+	err := read(limited)
+	for isAny(err, controllerChanges) && sleep(limited, time.Second) == nil {
+		lastChange = err
+		err = read(limited)
+	}
+	isMissing := isAny(err, controllerChanges) || state.CauseOf(err) == state.CauseTimeout
+	if isMissing && ctx.Err() == nil {
+		return noController(cmp.Or(lastChange, err))
+	}
+	return err
+}
+
+// noController returns state.ErrNoController for a failed read. It adds the address of a controller that cannot be
+// reached, since the fault can then lie between this machine and that broker.
+func noController(err error) error {
+	if errors.As(err, new(deadControllerError)) {
+		return fmt.Errorf("%w: %s", state.ErrNoController, err.Error())
+	}
+	return state.ErrNoController
+}
+
+// missMemory is how long reads fail at once after the controller has missed its limit, so that a command waits for it
+// only once.
+const missMemory = 10 * time.Second
+
+// unlessJustMissed is like awaitController, but fails at once within missMemory after such a call has found no
+// controller.
+func (c *Client) unlessJustMissed(ctx context.Context, read func(context.Context) error) error {
+	isLimited := c.controllerLimit.Load() > 0
+	if isLimited && time.Since(time.Unix(0, c.controllerMissedAt.Load())) < missMemory {
+		return state.ErrNoController
+	}
+	err := c.awaitController(ctx, read)
+	if !errors.Is(err, state.ErrNoController) {
+		return err
+	}
+	if ctx.Err() != nil { // The caller has given up before the limit.
+		return ctx.Err()
+	}
+	c.controllerMissedAt.Store(time.Now().UnixNano())
+	return err
+}
+
+// usesZooKeeper reports whether the cluster runs with ZooKeeper. Only then do brokers offer LeaderAndIsr.
+func (c *Client) usesZooKeeper() bool { return c.supports(kmsg.LeaderAndISR.Int16()) }
+
+// checkZooKeeper returns state.ErrNoController if the cluster runs with ZooKeeper, and its controller gets no answer
+// from there. Otherwise it returns nil. It needs DescribeConfigs on one of the first few of the given topics.
+//
+// Each request that waits for ZooKeeper blocks one of the broker's few I/O threads, even after the client has given up.
+// So a probe that hangs is never repeated. Later calls wait for the same one.
+func (c *Client) checkZooKeeper(ctx context.Context, topics []state.Topic) error {
+	const probedTopics = 5
+	if !c.usesZooKeeper() || len(topics) == 0 {
+		return nil
+	}
+	resources := lists.Map(topics[:min(len(topics), probedTopics)], func(t state.Topic) state.ConfigResource {
+		return state.ConfigResource{Type: state.TopicResource, Name: t.Name}
+	})
+	probe := func() (any, error) {
+		c.readConfigsFromController(context.WithoutCancel(ctx), resources)
+		return nil, nil
+	}
+	return c.unlessJustMissed(ctx, func(ctx context.Context) error {
+		ctx, cancel := context.WithTimeout(ctx, cmp.Or(time.Duration(c.controllerLimit.Load()), c.readTimeout()))
+		defer cancel()
+		select {
+		case <-c.zooKeeperProbe.DoChan("", probe):
+			return nil
+		case <-ctx.Done():
+			return state.ErrNoController
+		}
+	})
+}
+
+// readConfigsFromController makes the controller read topic configs from ZooKeeper. It returns once that read has
+// ended, in whichever way.
+func (c *Client) readConfigsFromController(ctx context.Context, topics []state.ConfigResource) {
+	const patience = 30 * time.Minute
+	_, id, err := c.liveBrokers(ctx)
+	controller := c.brokers.withID(id)
+	if err != nil || controller == nil {
+		return
+	}
+	from := func(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
+		return controller.Read(ctx, req, patience)
+	}
+	_, _ = describeConfigs(ctx, from, topics, []string{state.MinISRConfig})
+}

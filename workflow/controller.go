@@ -1,0 +1,54 @@
+package workflow
+
+import (
+	"context"
+	"time"
+
+	"ballast/config/diag"
+	"ballast/planner/findings"
+	"ballast/state"
+)
+
+// This file ends commands on a cluster without a controller. Its brokers still answer, but from metadata that no
+// longer changes, so a plan or a drift report would be a false all-clear.
+
+// A command waits this long for the controller. A run that has begun waits up to gate_timeout instead.
+const (
+	// controllerTimeout outlasts a busy or restarting controller, and the default session of ZooKeeper, which is 18 s.
+	controllerTimeout = 25 * time.Second
+	// urgentControllerTimeout is for status and pause. They go on without a controller, so a false alarm costs little.
+	urgentControllerTimeout = 15 * time.Second
+)
+
+// RequireController returns an error if no controller answers within 25 seconds, or if ctx ends. A cluster that denies
+// or lacks the request passes.
+func (c *Cluster) RequireController(ctx context.Context) error { return c.ws.requireController(ctx) }
+
+func (ws *workspace) requireController(ctx context.Context) error {
+	if err := ws.Client.CheckController(ctx); err != nil {
+		return ReadError(ctx, err)
+	}
+	return nil
+}
+
+// CheckController reports whether the controller answers within 15 seconds. If not, it shows an error.
+func (c *Cluster) CheckController(ctx context.Context) bool {
+	c.Client.LimitWaitForController(urgentControllerTimeout)
+	err := c.Client.CheckController(ctx)
+	if err == nil || ctx.Err() != nil {
+		return true
+	}
+	d := diag.FromError(ReadError(ctx, err), "")
+	d.Detail += " To wait for a slow controller, add -lock-timeout 5m."
+	c.ws.show(d)
+	return false
+}
+
+// controllerError returns an error if the unread parts of a cluster show that it has no controller, and otherwise nil.
+func controllerError(unread ...state.Unread) error {
+	found, _ := findings.MissingController(unread)
+	if len(found) == 0 {
+		return nil
+	}
+	return &diag.Failure{Diagnostic: findings.Diagnostics(found)[0]}
+}
