@@ -13,7 +13,14 @@ func brokerTable(topo *topology, before, after *state.Snapshot) []plans.Broker {
 	for i := range topo.brokers {
 		b := &topo.brokers[i]
 		out[i] = plans.Broker{
-			ID: b.ID, Rack: b.Rack, Site: b.site, Drains: b.drains, Cordons: b.cordons, Before: loadsBefore[i], After: loadsAfter[i],
+			ID:      b.ID,
+			Rack:    b.Rack,
+			Site:    b.site,
+			Drains:  b.drains,
+			Dead:    b.drains && b.dead,
+			Cordons: b.cordons,
+			Before:  loadsBefore[i],
+			After:   loadsAfter[i],
 		}
 	}
 	return out

@@ -3,6 +3,7 @@ package planner
 import (
 	"slices"
 
+	"ballast/config"
 	"ballast/internal/lists"
 	"ballast/planner/plans"
 	"ballast/state"
@@ -125,12 +126,10 @@ func causeInFlight(c *clusterModel, t *topicModel, p *state.Partition, ours bool
 func reasonsFor(c *clusterModel, t *topicModel, p *state.Partition, before, after []state.BrokerID) []plans.Reason {
 	removed := state.Without(before, after)
 	added := state.Without(after, before)
-	var drained, disallowed int
+	var forced []plans.Reason
 	for _, id := range removed {
-		if b := c.broker(id); b.drains || b.evicts(p) {
-			drained++
-		} else if !c.allows(t.want, b) {
-			disallowed++
+		if reason := reasonToLeave(c, t, p, c.broker(id)); reason != "" {
+			forced = append(forced, reason)
 		}
 	}
 	pinned := t.want != nil && t.want.Replicas.Pin[p.ID] != nil
@@ -143,7 +142,7 @@ func reasonsFor(c *clusterModel, t *topicModel, p *state.Partition, before, afte
 	// is attributed to the first rule that applies: the spread over racks and sites, required leaders, or balance by
 	// topic.
 	replaced := min(len(added), len(removed))
-	unexplained := !pinned && replaced > drained+disallowed+balanced.Copies
+	unexplained := !pinned && replaced > len(forced)+balanced.Copies
 	var broken domain
 	var forSpread bool
 	if unexplained {
@@ -165,11 +164,23 @@ func reasonsFor(c *clusterModel, t *topicModel, p *state.Partition, before, afte
 	}
 	addIf(pinned, plans.ReasonPin)
 	addIf(len(before) != len(after), plans.ReasonReplicationFactor)
-	addIf(drained > 0, plans.ReasonDrain)
-	addIf(disallowed > 0, plans.ReasonBrokerSet)
+	reasons = append(reasons, slices.Compact(slices.Sorted(slices.Values(forced)))...)
 	addIf(forSpread && broken.isSite(), plans.ReasonSite)
 	addIf(forSpread && !broken.isSite(), plans.ReasonRack)
 	addIf(forBalance || forEvenTopic, plans.ReasonBalance)
 	addIf(forLeader || (reordered && !pinned), plans.ReasonLeader)
 	return reasons
+}
+
+// reasonToLeave returns the declaration that forces a partition's replica off a broker, or "".
+func reasonToLeave(c *clusterModel, t *topicModel, p *state.Partition, b *brokerModel) plans.Reason {
+	isDead := func(d config.LogDir) bool { return d.Dead }
+	inDeadLogDir := b.replacesFailed(p) && slices.ContainsFunc(b.logDirBlocks, isDead)
+	switch {
+	case b.drains && b.dead, inDeadLogDir:
+		return plans.ReasonDead
+	case b.drains, b.evicts(p):
+		return plans.ReasonDrain
+	}
+	return c.excludedBy(t.want, b)
 }

@@ -48,21 +48,27 @@ func newClusterModel(d *config.Desired, s *state.Snapshot) *clusterModel {
 // allows reports whether a topic's racks, brokers and class include a broker. A nil declaration allows
 // every broker.
 func (c *clusterModel) allows(want *config.Topic, b *brokerModel) bool {
+	return c.excludedBy(want, b) == ""
+}
+
+// excludedBy returns the first rule of a topic's replicas block that excludes a broker, or "". The topic can be nil.
+func (c *clusterModel) excludedBy(want *config.Topic, b *brokerModel) plans.Reason {
 	if want == nil {
-		return true
+		return ""
 	}
-	rules := &want.Replicas
-	if rules.Racks != nil && !slices.Contains(rules.Racks, b.Rack) {
-		return false
-	}
-	if rules.Brokers != nil && !slices.Contains(rules.Brokers, b.ID) {
-		return false
-	}
-	if rules.Class == "" {
-		return true
+	switch rules := &want.Replicas; {
+	case rules.Racks != nil && !slices.Contains(rules.Racks, b.Rack):
+		return plans.ReasonRackSet
+	case rules.Brokers != nil && !slices.Contains(rules.Brokers, b.ID):
+		return plans.ReasonBrokerSet
+	case rules.Class == "":
+		return ""
 	}
 	class := classOf(c.config, want)
-	return class != nil && (slices.Contains(class.Brokers, b.ID) || slices.Contains(class.Racks, b.Rack))
+	if class != nil && (slices.Contains(class.Brokers, b.ID) || slices.Contains(class.Racks, b.Rack)) {
+		return ""
+	}
+	return plans.ReasonClass
 }
 
 // ineligibility is why a topic cannot get new replicas on a broker. It completes the sentence "The broker is …".

@@ -50,7 +50,9 @@ func riskCodesOf(found []diag.Diagnostic) (all []string, byTopic map[string][]st
 	for _, d := range found {
 		if d.Kind() != 0 {
 			all = append(all, d.Codes()...)
-			byTopic[d.Topic] = lists.SortedUnique(append(byTopic[d.Topic], d.Codes()...))
+			for _, topic := range d.Topics() {
+				byTopic[topic] = lists.SortedUnique(append(byTopic[topic], d.Codes()...))
+			}
 		}
 	}
 	return lists.SortedUnique(all), byTopic

@@ -28,7 +28,9 @@ func summarize(p *plans.Plan, topics []*topicModel) (s plans.Summary) {
 
 // drainedWithoutBlock returns the undeclared topics that the plan takes off a draining or dead broker.
 func drainedWithoutBlock(c *clusterModel, p *plans.Plan) (names []string) {
-	drains := func(a plans.Assignment) bool { return slices.Contains(a.Reasons, plans.ReasonDrain) }
+	drains := func(a plans.Assignment) bool {
+		return slices.Contains(a.Reasons, plans.ReasonDrain) || slices.Contains(a.Reasons, plans.ReasonDead)
+	}
 	for i := range p.Changes {
 		if change := &p.Changes[i]; !c.declared.Mentions(change.Topic) && slices.ContainsFunc(change.Assignments, drains) {
 			names = append(names, change.Topic)
@@ -72,6 +74,7 @@ func movesInFlight(c *clusterModel, topics []*topicModel) []plans.InFlight {
 				Removing:  p.Removing,
 				Ours:      c.ownsMove(t, p),
 			}
+			move.StarterUnknown = !c.knowsOwnMoves()
 			move.Cause = causeInFlight(c, t, p, move.Ours)
 			move.Wanted = move.Cause != ""
 			out = append(out, move)

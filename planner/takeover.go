@@ -16,6 +16,11 @@ func (c *clusterModel) ownsMove(t *topicModel, p *state.Partition) bool {
 	return p.InFlight() && c.ours != nil && c.ours(state.TopicPartition{Topic: t.name, Partition: p.ID}, p.Target())
 }
 
+// knowsOwnMoves reports whether the journal was read. If not, ownsMove is false for ballast's own moves, too.
+func (c *clusterModel) knowsOwnMoves() bool {
+	return c.ours != nil && !c.snapshot.IsUnread(state.PartJournal)
+}
+
 // demotionOf returns the value of plans.Assignment.Interim for a partition that ends on the given replicas.
 // It is nil unless a broker with leaders = false leads the partition, or is its preferred leader.
 //

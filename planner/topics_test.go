@@ -597,6 +597,7 @@ func TestEachMoveNamesOnlyTheRulesBehindIt(t *testing.T) {
 		"rack":       {before: times(1, 1, 4), leaders: config.Leaders{Brokers: on(1), Required: true}},
 		"leader":     {before: times(1, 1), leaders: config.Leaders{Brokers: on(2), Required: true}},
 		"balance":    {before: times(2, 1), replicas: config.Replicas{Balance: config.BalanceTopic}},
+		"rack_set":   {before: times(1, 1), replicas: config.Replicas{Racks: []string{"b"}}},
 		"broker_set": {before: times(1, 1, 2), replicas: config.Replicas{Brokers: on(1, 3)}, leaders: config.Leaders{Brokers: on(1), Required: true}},
 	} {
 		w := declaredTopic("t", 0, 0)

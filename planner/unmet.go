@@ -238,6 +238,9 @@ func judgeDrain(c *clusterModel, b *brokerModel, t *topicModel, p *state.Partiti
 	case stays:
 		return whyUnchanged(c, t, p)
 	case slices.Contains(p.Removing, b.ID) && !t.planned() && !c.ownsMove(t, p): // Apply waits for all other moves.
+		if !c.knowsOwnMoves() {
+			return hindrance{plans.Waiting, "they are still moving"}
+		}
 		return hindrance{plans.Waiting, "another tool still moves them"}
 	}
 	return hindrance{}

@@ -6,12 +6,16 @@ import (
 	"slices"
 	"sort"
 	"time"
+
+	"ballast/internal/lists"
 )
 
 // DiskForecast estimates how full each disk is, now and later. Plans, status, drift and run results all use it. It
 // accounts for copies, write rates, local retention and whole segments. Data in tiered storage needs no space.
 type DiskForecast struct {
 	brokers ByBroker[*Disk]
+	// trafficPeriod is Snapshot.TrafficPeriod of the live cluster.
+	trafficPeriod time.Duration
 }
 
 // Disk is the space of a log dir over time, or of all working log dirs of a broker together. Sizes are in bytes.
@@ -60,7 +64,7 @@ type TopicGrowth struct {
 // and configs come from the planned snapshot, which can be the same as live. The optional callback returns the declared
 // capacity in bytes, or 0, for a broker that does not report its capacity.
 func NewDiskForecast(live, planned *Snapshot, declared func(BrokerID) int64) *DiskForecast {
-	f := &DiskForecast{}
+	f := &DiskForecast{trafficPeriod: live.TrafficPeriod}
 	for i := range live.Brokers {
 		b := &live.Brokers[i]
 		d := reportedDisk(b)
@@ -173,6 +177,7 @@ func (f *DiskForecast) markUnknownSize(live, planned *Partition) {
 // addPlanned adds the replicas of a planned topic, and their growth. The live topic can be nil.
 func (f *DiskForecast) addPlanned(in *Inheritance, live, planned *Topic) {
 	partitions, isChanged := growthOfTopic(in, live, planned)
+	markBriefRates(partitions, live, f.trafficPeriod)
 	for i := range planned.Partitions {
 		p := &planned.Partitions[i]
 		for _, id := range p.Replicas {
@@ -238,6 +243,29 @@ func (d *Disk) WrittenIn(period time.Duration) int64 {
 		return 0
 	}
 	return d.growthAfter(period, func(r ramp) bool { return r.rate > 0 })
+}
+
+// WithBriefRatesFor returns a copy of the forecast in which write rates that cover less than an hour last only for the
+// given time. Some minutes of traffic can be a test or a backfill. It returns nil for a nil Disk.
+func (d *Disk) WithBriefRatesFor(limit time.Duration) *Disk {
+	if d == nil {
+		return nil
+	}
+	out := *d
+	out.LogDirs = lists.Map(d.LogDirs, func(dir *Disk) *Disk { return dir.WithBriefRatesFor(limit) })
+	out.topics = slices.Clone(d.topics)
+	for i := range out.topics {
+		out.topics[i].replicas = lists.Map(d.topics[i].replicas, func(g *growth) *growth {
+			if !g.isBrief || g.trend.after(limit) == g.trend.bytes {
+				return g
+			}
+			short := *g
+			short.trend.bytes = g.trend.after(limit)
+			short.basis = max(g.basis, BriefRates)
+			return &short
+		})
+	}
+	return &out
 }
 
 // Lacking returns the bytes of growth within ForecastPeriod for which the disk has no space, or 0.

@@ -1,6 +1,7 @@
 package state
 
 import (
+	"cmp"
 	"math"
 	"slices"
 	"strings"
@@ -15,6 +16,8 @@ const (
 	ForecastPeriod = 365 * Day
 	// surgePeriod is how long a forecast assumes that a sudden rise of the write rate lasts.
 	surgePeriod = 6 * time.Hour
+	// briefPeriod is the time that a write rate must cover to say something about the coming months.
+	briefPeriod = time.Hour
 )
 
 // Basis is the evidence for a forecast. A higher value is less certain.
@@ -23,6 +26,7 @@ type Basis int
 // The bases of a forecast.
 const (
 	SteadyRates   Basis = iota // The rates were measured, and are expected to last.
+	BriefRates                 // The rates cover less than an hour, so Disk.WithBriefRatesFor has cut their growth short.
 	SizesOnly                  // No usable rate was measured.
 	UnsteadyRates              // The rates may be a burst, or an application may purge the log.
 	CurrentRates               // The rates of the last seconds are far above their mean.
@@ -52,6 +56,8 @@ type growth struct {
 	surge ramp
 	// isCyclic means that the log is at its retention limit. It grows only until Kafka deletes its oldest segment.
 	isCyclic bool
+	// isBrief means that the trend follows a write rate that is known to cover less than briefPeriod.
+	isBrief bool
 }
 
 // at returns the ramp that decides the size after the given time, and its basis.
@@ -95,6 +101,23 @@ func growthOfTopic(in *Inheritance, live, planned *Topic) (partitions []growth, 
 		}
 	}
 	return partitions, isChanged
+}
+
+// markBriefRates sets isBrief in the forecasts of a live topic's partitions. The argument period applies to the rates
+// that have no period of their own.
+func markBriefRates(partitions []growth, live *Topic, period time.Duration) {
+	for i := range partitions {
+		g := &partitions[i]
+		if g.trend.rate == 0 || g.basis == SizesOnly {
+			continue
+		}
+		measured := &live.Partitions[0] // A new partition is forecast from the first one.
+		if i < len(live.Partitions) {
+			measured = &live.Partitions[i]
+		}
+		covered := cmp.Or(measured.TrafficPeriod, period)
+		g.isBrief = covered > 0 && covered < briefPeriod
+	}
 }
 
 // isPurgedByOwner reports whether a topic's owner deletes its records long before their retention ends. Kafka does so

@@ -68,6 +68,7 @@ var codes = []Code{
 
 	{Name: "offline", Kind: Outage},
 	{Name: "under_min_isr", Kind: Outage},
+	{Name: "still_failing", Kind: Outage},
 
 	{Name: "broker_lags", Kind: Degraded},
 	{Name: "repair_incomplete", Kind: Degraded},

@@ -69,6 +69,9 @@ type Diagnostic struct {
 	// because of the error, such as "team.payments" or "topic.orders".
 	LeftOut string `json:"left_out,omitempty"`
 
+	// SharedBy names the topics whose changes together cause a warning. Topic is then "".
+	SharedBy []string `json:"-"`
+
 	// Clusters has the labels of the clusters that the diagnostic applies to. It is set only if
 	// several clusters were checked, and it does not apply to all of them.
 	Clusters []string `json:"-"`
@@ -202,4 +205,12 @@ func (s *Set) Sorted() []Diagnostic {
 		)
 	})
 	return s.All
+}
+
+// Topics returns the names of the topics for which policies see the diagnostic: SharedBy, or else Topic.
+func (d Diagnostic) Topics() []string {
+	if len(d.SharedBy) > 0 {
+		return d.SharedBy
+	}
+	return []string{d.Topic}
 }

@@ -241,14 +241,8 @@ func withUncleanElection(r diag.Remedy, partitions []state.TopicPartition) diag.
 // isLost reports whether a partition has no live leader, and has a replica on a broker or in a log dir
 // that the configuration declares dead or draining.
 func (c *cluster) isLost(p *state.Partition) bool {
-	return !c.alive.Get(p.Leader) && slices.ContainsFunc(p.Target(), func(id state.BrokerID) bool {
-		block := c.config.DeclaredBroker(id)
-		if !c.alive.Get(id) {
-			return block.Dead
-		}
-		isGivenUp := func(d state.LogDir) bool { return d.Offline && block.LogDirs.At(d.Path).Empties() }
-		return slices.Contains(p.Offline, id) && slices.ContainsFunc(c.snapshot.Broker(id).LogDirs, isGivenUp)
-	})
+	isGivenUp := func(id state.BrokerID) bool { return c.isGivenUp(p, id) }
+	return !c.alive.Get(p.Leader) && slices.ContainsFunc(p.Target(), isGivenUp)
 }
 
 // replicaCounts is how many replicas a broker has, and for how many partitions it is the preferred leader.
@@ -324,14 +318,39 @@ func brokersWithoutLeaders(c *cluster) (found []Finding) {
 		shouldLead := b.Alive && !block.Drain && !block.NoLeaders
 		if load := loads.Get(b.ID); shouldLead && load.leaders == 0 && load.replicas >= share {
 			found = append(found, Finding{
-				Code:     "leaders_away",
-				Address:  plans.BrokerAddress(b.ID),
-				Summary:  fmt.Sprintf("Broker %d is not the preferred leader of any partition", b.ID),
-				Detail:   "Even after a preferred leader election, this broker will lead nothing.",
-				Remedies: []diag.Remedy{{Purpose: "To move leaders there", In: "a topic block or a defaults block", Declare: `leaders { balance = "topic" }`}},
-				subject:  fmt.Sprint(b.ID),
+				Code:    leadersAway,
+				Address: plans.BrokerAddress(b.ID),
+				Summary: fmt.Sprintf("Broker %d is not the preferred leader of any partition", b.ID),
+				Detail:  "Even after a preferred leader election, this broker will lead nothing.",
+				Remedies: []diag.Remedy{{
+					Purpose: "To move leaders there",
+					In:      "a topic block or a defaults block",
+					Declare: `leaders { balance = "topic" }`,
+				}},
+				subject: fmt.Sprint(b.ID),
 			})
 		}
 	}
 	return found
+}
+
+const leadersAway = "leaders_away"
+
+// joinBrokersWithoutLeaders replaces the findings of brokersWithoutLeaders with a single one. The rule itself keeps
+// them apart, so that Compare can tell which brokers a plan adds.
+func joinBrokersWithoutLeaders(found []Finding) []Finding {
+	hasCode := func(f Finding) bool { return f.Code == leadersAway }
+	ids := lists.Map(lists.Filter(found, hasCode), func(f Finding) state.BrokerID {
+		id, _ := f.Address.Broker()
+		return id
+	})
+	if len(ids) < 2 {
+		return found
+	}
+	first := slices.IndexFunc(found, hasCode)
+	joined := found[first]
+	joined.Address = ""
+	joined.Summary = phrase.Capitalize(phrase.Brokers(ids)) + " are not the preferred leader of any partition"
+	joined.Detail = "Even after a preferred leader election, these brokers will lead nothing."
+	return slices.Insert(slices.DeleteFunc(found, hasCode), first, joined)
 }

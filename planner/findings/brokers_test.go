@@ -185,3 +185,11 @@ func TestWhichBrokersCanBeUnregistered(t *testing.T) {
 	d, s := declaring(config.Broker{ID: 3, Dead: true}), down(cluster(topic("a", "", ids{2})), 2, 3, 4)
 	equal(t, each(findings.EmptyBrokers(d, s), address), "broker.4")
 }
+
+func TestBrokersThatLeadNothingShareOneFinding(t *testing.T) {
+	s := repeatedPartitions(8, ids{1, 2, 3, 4})
+	f := only(t, "leaders_away", findings.Diagnose(declaring(), s))
+	expect(t, f.Summary, "Brokers 2, 3, 4 are not")
+	f = only(t, "leaders_away", findingsOfPlan(declaring(), repeatedPartitions(4, ids{1, 4}, ids{2, 4}, ids{3, 4}), s))
+	expect(t, f.Summary, "Brokers 2, 3 are not")
+}

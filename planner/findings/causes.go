@@ -206,7 +206,7 @@ func brokersNotRebuilt(c *cluster) []Finding {
 		Summary: fmt.Sprintf("%s %s replicas of %s",
 			phrase.Capitalize(phrase.Brokers(dead)), stillHas, phrase.Count(len(left), "partition")),
 		Detail:     spareBrokerAdvice(c, left),
-		Remedies:   []diag.Remedy{{Purpose: "If no run is rebuilding them", Command: phrase.ApplyBrokersCommand(dead...), Repairs: true}},
+		Remedies:   []diag.Remedy{rebuild(dead...)},
 		Partitions: left,
 	}}
 }

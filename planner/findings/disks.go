@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"ballast/internal/lists"
 	"ballast/internal/phrase"
 	"ballast/planner/plans"
 	"ballast/state"
@@ -16,13 +17,14 @@ import (
 const FullSoon = time.Hour
 
 // fillingDisks names the brokers whose disks fill up before their topics reach their limits. It returns one finding
-// for all of them, whose detail is about the disk that is full first.
+// for all of them, whose detail is about the disk that is full first. A write rate that covers less than an hour is
+// expected to last for a day.
 func fillingDisks(c *cluster) []Finding {
 	forecast := state.NewDiskForecast(c.live, c.snapshot, c.config.DiskOf)
 	var filling []*state.Disk
 	brokers, lacking := 0, 0.0
 	for _, id := range c.live.LiveBrokers() {
-		if disks, bytes := lackingSpace(forecast.Broker(id)); bytes > 0 {
+		if disks, bytes := lackingSpace(forecast.Broker(id).WithBriefRatesFor(state.Day)); bytes > 0 {
 			filling = append(filling, disks...)
 			brokers++
 			lacking += bytes
@@ -51,6 +53,34 @@ func fillingDisks(c *cluster) []Finding {
 	}
 	f.Summary = fmt.Sprintf("The disks of %s fill up%s, and lack %s", who, when, f.figure.words)
 	return []Finding{f}
+}
+
+// disksFillingDuringRun names the first disk that fills during a run of more than a day, if fillingDisks does not
+// look far enough ahead to name it.
+func disksFillingDuringRun(p *placedPlan) []Finding {
+	duration := p.plan.Estimate.Duration()
+	if duration <= state.Day {
+		return nil
+	}
+	var filling []*state.Disk
+	for _, row := range p.plan.Brokers {
+		broker := p.Disks.Broker(row.ID)
+		if _, lacking := lackingSpace(broker.WithBriefRatesFor(state.Day)); lacking > 0 {
+			continue
+		}
+		disks, _ := lackingSpace(broker)
+		isFull := func(d *state.Disk) bool { return d.UsedAt(duration) >= d.Capacity }
+		filling = append(filling, lists.Filter(disks, isFull)...)
+	}
+	if len(filling) == 0 {
+		return nil
+	}
+	first, left := firstFull(filling)
+	summary := fmt.Sprintf("A disk of broker %d fills up during the run, in %s", first.Broker, phrase.Roughly(left))
+	detail := joinSentences(FastestGrowing(first, left),
+		"This is uncertain, because the write rates cover less than an hour.",
+		"If they last, lower the retention, or add disk space.")
+	return []Finding{aboutPlan("disk_will_fill", summary, detail)}
 }
 
 // lackingSpace returns the disks of a broker that fill up, and the bytes that they lack. One log dir can fill while
@@ -140,6 +170,12 @@ func basisOf(topics []state.TopicGrowth, period time.Duration) string {
 		return "This is uncertain: the measured rate can be a burst, or an application can purge the log."
 	case basis == state.SizesOnly:
 		return "This is a guess from sizes and their limits, without rates."
+	case basis == state.BriefRates:
+		covered := "less than an hour"
+		if period > 0 && period < time.Hour {
+			covered = "only " + period.String()
+		}
+		return "The write rates were measured over " + covered + ", so this forecast counts them for just one day."
 	case period >= state.Day:
 		return "This forecast uses the mean write rates of the last day, or less if the logs are shorter."
 	case period > 0:

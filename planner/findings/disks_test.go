@@ -264,3 +264,33 @@ func TestAPlanThatFillsADiskSoonerIsWorse(t *testing.T) {
 	expect(t, f.Summary+f.Detail, "broker 2 fill up in 40 seconds", "(in 7 minutes without this plan)", `"a" (1.0 GB/s)`)
 	expect(t, textOfPlan(&config.Desired{}, on(2), on(1)))
 }
+
+func TestARateOfSomeMinutesCountsForOnlyADay(t *testing.T) {
+	for name, test := range map[string]struct {
+		period         time.Duration
+		bytesPerSecond int64
+		want           string
+	}{
+		"minutes, full in days":  {period: 5 * time.Minute, bytesPerSecond: 1_000_000},
+		"minutes, full in hours": {period: 5 * time.Minute, bytesPerSecond: 10_000_000, want: "fill up in 11 hours"},
+		"an hour":                {period: time.Hour, bytesPerSecond: 1_000_000, want: "fill up in 5 days"},
+		"an unknown period":      {bytesPerSecond: 1_000_000, want: "fill up in 5 days"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			a := withWriteRate(growingTopic("a", 5000, ids{1}), test.bytesPerSecond)
+			a.Partitions[0].TrafficPeriod = test.period
+			expectPart(t, diagnosed(declaring(), cluster(a), willFill), test.want)
+		})
+	}
+}
+
+func TestARateOfSomeMinutesCountsForAllOfALongRun(t *testing.T) {
+	a := growingTopic("a", 5000, ids{1})
+	a.Partitions[0].TrafficPeriod = 5 * time.Minute
+	p := newPlaced(a)
+	p.Disks = *state.NewDiskForecast(p.live, p.live, nil)
+	for days, want := range map[int64]string{3: "", 6: "broker 1 fills up during the run, in 5 days"} {
+		p.plan.Estimate.Seconds = days * 24 * 3600
+		expectPart(t, each(withCode(willFill, p.diagnose()), summary), want)
+	}
+}

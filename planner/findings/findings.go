@@ -76,6 +76,8 @@ type Finding struct {
 	isImminent bool
 	// topic names the topic that the finding is about, if Address is that of something else, such as a principal.
 	topic string
+	// sharedBy becomes diag.Diagnostic.SharedBy.
+	sharedBy []string
 	// subject distinguishes findings with the same code. Compare uses the code and the subject to
 	// recognize the same finding before and after a plan.
 	subject string
@@ -129,7 +131,8 @@ type figure struct {
 // Diagnose returns the findings of a normalized snapshot, the most serious first. It leaves out those
 // that the configuration turns off.
 func Diagnose(d *config.Desired, s *state.Snapshot) []Finding {
-	return slices.DeleteFunc(diagnose(newCluster(d, s, s)), func(f Finding) bool {
+	found := joinBrokersWithoutLeaders(diagnose(newCluster(d, s, s)))
+	return slices.DeleteFunc(found, func(f Finding) bool {
 		return (f.risk != nil && len(f.Partitions) == 0) || d.IgnoredWarnings.Has(f.Code, f.Topic())
 	})
 }
@@ -158,7 +161,8 @@ type Change struct {
 
 // Compare returns three groups of findings about a plan. The first describes the plan's changes. The second has the
 // problems that are new or worse with the plan, and their summaries also give the size without the plan. The third has
-// the problems in the plan's scope that are Broken or Ineffective, even if they are old.
+// the problems in the plan's scope that are Broken or Ineffective, even if they are old. It ends with the topics in
+// scope that will still refuse writes.
 //
 // The result includes the findings that the configuration turns off, since policies see them.
 func Compare(d *config.Desired, c Change) (shown []Finding) {
@@ -182,7 +186,7 @@ func Compare(d *config.Desired, c Change) (shown []Finding) {
 			shown = append(shown, f)
 		}
 	}
-	return shown
+	return append(joinBrokersWithoutLeaders(shown), stillFailing(with, c)...)
 }
 
 // copiesTo reports whether the plan copies data to any of the given brokers.
@@ -244,6 +248,7 @@ func (f *Finding) Warning() diag.Diagnostic {
 		Detail:   f.Detail,
 		Remedies: f.Remedies,
 		Topic:    f.Topic(),
+		SharedBy: f.sharedBy,
 		Address:  string(f.Address),
 		File:     f.Source.File,
 		Line:     f.Source.Line,

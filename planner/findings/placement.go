@@ -29,6 +29,7 @@ var placementRules = []func(p *placedPlan) []Finding{
 	slowCopies,
 	existingThrottles,
 	lowDiskSpace,
+	disksFillingDuringRun,
 	unknownDiskSpace,
 	fixedLogDirs,
 	sharedFileSystems,

@@ -113,7 +113,9 @@ func stuckPartitions(p *placedPlan) (found []Finding) {
 			if stuck := p.Brokers[i].Stuck[StuckReason(reason)]; len(stuck) > 0 {
 				detail := fmt.Sprintf(words.detail, phrase.List("%s", stuck))
 				f := p.aboutBroker(words.code, row.ID, fmt.Sprintf(words.summary, row.ID, phrase.Count(len(stuck), "partition")), detail)
-				if words.remedies != nil {
+				if p.config.DeclaredBroker(row.ID).Dead && !row.Drains {
+					f.Remedies = []diag.Remedy{rebuild(row.ID)}
+				} else if words.remedies != nil {
 					f.Remedies = words.remedies(row.ID)
 				}
 				found = append(found, f)

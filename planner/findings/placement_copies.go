@@ -41,7 +41,13 @@ func stuckForeignMoves(p *placedPlan) []Finding {
 			foreign = append(foreign, state.TopicPartition{Topic: m.Topic, Partition: m.Partition})
 		}
 	}
-	return StuckMoves(p.config, p.live, foreign)
+	found := StuckMoves(p.config, p.live, foreign)
+	if len(found) > 0 && p.plan.InFlight[0].StarterUnknown {
+		found[0].Summary = "A dead broker is the target of the move of " + phrase.List("%s", found[0].Partitions)
+		found[0].Detail = "Such a move cannot finish. If ballast has started it, apply replaces it. " +
+			"Otherwise ballast cannot repair its partition until the move is cancelled."
+	}
+	return found
 }
 
 // slowCopies names the copies that may never catch up with their producers, and the throttle that is enough for all.
@@ -94,33 +100,80 @@ func existingThrottles(p *placedPlan) []Finding {
 		with(diag.Remedy{Purpose: "To remove what is left over", Command: phrase.ClearThrottlesCommand})}
 }
 
-// lowDiskSpace returns a finding for each topic that copies to a broker with little space left at its peak. It
-// has the figures of the worst such broker.
+// lowDiskSpace returns one finding for the topics that copy to brokers with little space left at their peak. A topic
+// for which the finding is turned off gets its own, since policies must still see it.
 func lowDiskSpace(p *placedPlan) (found []Finding) {
-	summaries, left := map[state.BrokerID]string{}, map[state.BrokerID]int64{}
-	for i, row := range p.plan.Brokers {
-		written := p.Disks.Broker(row.ID).WrittenIn(p.plan.Estimate.Duration())
-		b, growth := &p.Brokers[i], row.Peak.Bytes-row.Before.Bytes+written
-		if row.BytesIn > 0 && b.Free >= 0 && (b.WaitsForSpace || b.Free-growth < state.DiskReserve(b.Capacity)) {
-			left[row.ID] = b.Free - growth
-			summaries[row.ID] = fmt.Sprintf("Low disk space: broker %d has %s free and gets up to %s more", row.ID, phrase.Bytes(b.Free), phrase.Bytes(growth)) +
-				sentenceIf(written > 0, ", of which producers write %s during the run", phrase.Bytes(written))
-		}
-	}
-	if len(summaries) == 0 {
+	tight := tightDisks(p)
+	if len(tight) == 0 {
 		return nil
 	}
-	for _, change := range p.plan.Changes {
-		low := lists.Filter(receivers(change.Assignments), func(id state.BrokerID) bool { return summaries[id] != "" })
-		if len(low) == 0 {
-			continue
+	var shown []*plans.Change
+	for i := range p.plan.Changes {
+		switch change := &p.plan.Changes[i]; {
+		case len(disksFilledBy(tight, change)) == 0:
+		case p.config.IgnoredWarnings.Has(diskHeadroom, change.Topic):
+			found = append(found, describeLowSpace(tight, change))
+		default:
+			shown = append(shown, change)
 		}
-		worst := slices.MinFunc(low, func(a, b state.BrokerID) int { return cmp.Compare(left[a], left[b]) })
-		others := state.Without(low, []state.BrokerID{worst})
-		found = append(found, aboutChange(&change, "disk_headroom", summaries[worst],
-			sentenceIf(len(others) > 0, "Space is also low on %s.", phrase.Brokers(others))))
+	}
+	if len(shown) > 0 {
+		found = append(found, describeLowSpace(tight, shown...))
 	}
 	return found
+}
+
+const diskHeadroom = "disk_headroom"
+
+// tightDisk is a broker that gets copies, and has little space left at its peak.
+type tightDisk struct {
+	broker state.BrokerID
+	// left is the free space at the peak, in bytes.
+	left    int64
+	summary string
+}
+
+func tightDisks(p *placedPlan) (tight []tightDisk) {
+	for i, row := range p.plan.Brokers {
+		b := &p.Brokers[i]
+		written := p.Disks.Broker(row.ID).WrittenIn(p.plan.Estimate.Duration())
+		growth := row.Peak.Bytes - row.Before.Bytes + written
+		isTight := b.WaitsForSpace || b.Free-growth < state.DiskReserve(b.Capacity)
+		if row.BytesIn == 0 || b.Free < 0 || !isTight {
+			continue
+		}
+		summary := fmt.Sprintf("Low disk space: broker %d has %s free and gets up to %s more",
+			row.ID, phrase.Bytes(b.Free), phrase.Bytes(growth))
+		summary += sentenceIf(written > 0, ", of which producers write %s during the run", phrase.Bytes(written))
+		tight = append(tight, tightDisk{broker: row.ID, left: b.Free - growth, summary: summary})
+	}
+	return tight
+}
+
+// disksFilledBy returns the tight disks to which any of the changes copies.
+func disksFilledBy(tight []tightDisk, changes ...*plans.Change) []tightDisk {
+	var ids []state.BrokerID
+	for _, change := range changes {
+		ids = state.Union(ids, receivers(change.Assignments)...)
+	}
+	return lists.Filter(tight, func(d tightDisk) bool { return slices.Contains(ids, d.broker) })
+}
+
+// describeLowSpace returns the finding for changes that copy to tight disks. It has the figures of the worst disk.
+func describeLowSpace(tight []tightDisk, changes ...*plans.Change) Finding {
+	filled := disksFilledBy(tight, changes...)
+	worst := slices.MinFunc(filled, func(a, b tightDisk) int { return cmp.Compare(a.left, b.left) })
+	ids := lists.Map(filled, func(d tightDisk) state.BrokerID { return d.broker })
+	others := state.Without(ids, []state.BrokerID{worst.broker})
+	detail := sentenceIf(len(others) > 0, "Space is also low on %s.", phrase.Brokers(others))
+	if len(changes) == 1 {
+		return aboutChange(changes[0], diskHeadroom, worst.summary, detail)
+	}
+	topics := lists.Map(changes, func(c *plans.Change) string { return c.Topic })
+	detail = joinSentences(detail, "The copies belong to "+phrase.NounAndList("topic", "%q", topics)+".")
+	f := aboutPlan(diskHeadroom, worst.summary, detail)
+	f.sharedBy = topics
+	return f
 }
 
 // receivers returns the brokers that get copies of known size, sorted.

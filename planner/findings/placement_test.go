@@ -332,3 +332,18 @@ func TestLowDiskSpaceIsAConsequenceOfTheTopicsThatAreCopiedThere(t *testing.T) {
 	p.plan.Brokers[2].BytesIn, p.plan.Brokers[2].Peak.Bytes = gb, gb
 	expectLocation(t, only(t, "disk_headroom", p.diagnose()), diag.Risky, "topic.a", diag.Source{})
 }
+
+func TestTopicsThatFillADiskShareOneWarningAndEachHasTheRisk(t *testing.T) {
+	p := newPlaced()
+	for _, name := range []string{"a", "b", "c"} {
+		copies := []plans.Assignment{{Before: ids{1}, After: ids{2}, Bytes: new(int64(120 * gb))}}
+		p.plan.Changes = append(p.plan.Changes, plans.Change{Topic: name, Assignments: copies})
+	}
+	p.plan.Brokers[1].BytesIn, p.plan.Brokers[1].Peak.Bytes = 360*gb, 360*gb
+	f := only(t, "disk_headroom", p.diagnose())
+	expect(t, message(f), "Low disk space: broker 2", `topics "a", "b", "c"`)
+	p.plan.AddFindings([]diag.Diagnostic{f.Warning()}, p.config.IgnoredWarnings)
+	for _, change := range p.plan.Changes {
+		equal(t, len(change.Risks), 1)
+	}
+}

@@ -99,7 +99,10 @@ const (
 	ReasonRack              Reason = "rack"
 	ReasonSite              Reason = "site"
 	ReasonBrokerSet         Reason = "broker_set"
+	ReasonRackSet           Reason = "rack_set"
+	ReasonClass             Reason = "class"
 	ReasonDrain             Reason = "drain"
+	ReasonDead              Reason = "dead"
 	ReasonBalance           Reason = "balance"
 	ReasonLeader            Reason = "leader"
 	// ReasonFailover means that only the order of followers changes, which decides who leads after a

@@ -32,12 +32,17 @@ func (p *Plan) AddFindings(found []diag.Diagnostic, ignored config.IgnoredWarnin
 		} else {
 			p.Diagnostics = append(p.Diagnostics, d)
 		}
-		if change := changes[d.Topic]; change != nil && isFinding {
-			for _, code := range d.Codes() {
-				risk := Risk{Code: code, Severity: d.Severity, Message: d.Message(), Ignored: isIgnored}
-				change.Risks = append(change.Risks, risk)
+		for _, topic := range d.Topics() {
+			if change := changes[topic]; change != nil && isFinding {
+				change.addRisks(d, isIgnored)
 			}
 		}
+	}
+}
+
+func (c *Change) addRisks(d diag.Diagnostic, isIgnored bool) {
+	for _, code := range d.Codes() {
+		c.Risks = append(c.Risks, Risk{Code: code, Severity: d.Severity, Message: d.Message(), Ignored: isIgnored})
 	}
 }
 

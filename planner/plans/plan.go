@@ -125,6 +125,9 @@ type InFlight struct {
 	Removing  []state.BrokerID `json:"removing,omitempty"`
 	// Ours is true if the journal shows that ballast started the reassignment.
 	Ours bool `json:"ours"`
+	// StarterUnknown is true if the plan was made without the journal, as from a snapshot file. Ours is then false,
+	// whoever started the reassignment.
+	StarterUnknown bool `json:"starter_unknown,omitempty"`
 	// Wanted is true if the reassignment ends with the planned replicas. Apply then waits
 	// for it and submits nothing.
 	Wanted bool `json:"wanted,omitempty"`
@@ -140,6 +143,8 @@ type Broker struct {
 	Site string         `json:"site,omitempty"`
 	// Drains is true if all replicas must leave the broker.
 	Drains bool `json:"drains,omitempty"`
+	// Dead is true if the replicas must leave because the broker has dead = true.
+	Dead bool `json:"dead,omitempty"`
 	// KeepsCordon is true if the files declare drain = true, in or outside of the scope, and the broker
 	// supports cordons. Only then does apply restore a cordon that it has lifted.
 	KeepsCordon bool `json:"keeps_cordon,omitempty"`

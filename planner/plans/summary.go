@@ -33,6 +33,14 @@ func (p *Plan) LeavesLostReplicas() bool {
 	return slices.ContainsFunc(p.Diagnostics, func(d diag.Diagnostic) bool { return d.Code == RepairIncomplete })
 }
 
+// StillFailing is the code of the warning that topics in a plan's scope will still refuse writes after it.
+const StillFailing = "still_failing"
+
+// LeavesClientsFailing reports whether the plan has the warning StillFailing.
+func (p *Plan) LeavesClientsFailing() bool {
+	return slices.ContainsFunc(p.Diagnostics, func(d diag.Diagnostic) bool { return d.Code == StillFailing })
+}
+
 // Summary counts the changes of a plan. A new topic counts only in TopicsCreate, and a deleted
 // topic only in TopicsDelete. Their partitions, replicas and configs are not counted.
 type Summary struct {

@@ -86,10 +86,18 @@ func (pr *progressReporter) report(s *session.Session, pace throttle.Pace) {
 		p.Left = float64(p.Bytes-p.BytesDone) / p.Rate
 	}
 	pr.rate = p.Rate
-	message := fmt.Sprintf("%d of %s done, %s of %s copied",
-		p.MovesDone, phrase.Count(p.Moves, "move"), phrase.Bytes(p.BytesDone), phrase.Bytes(p.Bytes))
+	s.Emit(event.Event{Kind: event.Progressed, Progress: &p, Message: pr.describe(&p)})
+}
+
+// describe returns the message of a progress event. If there are no bytes to copy, it only counts the moves.
+func (pr *progressReporter) describe(p *event.Progress) string {
+	message := fmt.Sprintf("%d of %s done", p.MovesDone, phrase.Count(p.Moves, "move"))
+	if p.Bytes == 0 {
+		return message
+	}
+	message += fmt.Sprintf(", %s of %s copied", phrase.Bytes(p.BytesDone), phrase.Bytes(p.Bytes))
 	if len(pr.samples) > 1 { // A rate needs two samples.
 		message += ", " + p.Pace.String()
 	}
-	s.Emit(event.Event{Kind: event.Progressed, Progress: &p, Message: message})
+	return message
 }

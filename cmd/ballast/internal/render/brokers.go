@@ -112,11 +112,23 @@ type measure struct {
 	value func(state.Usage) *float64
 }
 
-var measures = []measure{
-	{head: "disk %", value: func(u state.Usage) *float64 { return u.DiskPercent }},
-	{head: "in MB/s", isTraffic: true, value: func(u state.Usage) *float64 { return megabytes(u.NetworkIn) }},
-	{head: "out MB/s", isTraffic: true, value: func(u state.Usage) *float64 { return megabytes(u.NetworkOut) }},
-}
+var (
+	diskUse = measure{
+		head:  "disk %",
+		value: func(u state.Usage) *float64 { return u.DiskPercent },
+	}
+	trafficIn = measure{
+		head:      "in MB/s",
+		isTraffic: true,
+		value:     func(u state.Usage) *float64 { return megabytes(u.NetworkIn) },
+	}
+	trafficOut = measure{
+		head:      "out MB/s",
+		isTraffic: true,
+		value:     func(u state.Usage) *float64 { return megabytes(u.NetworkOut) },
+	}
+	measures = []measure{diskUse, trafficIn, trafficOut}
+)
 
 func megabytes(bytes *int64) *float64 {
 	if bytes == nil {
@@ -139,6 +151,11 @@ func (m measure) text(u state.Usage) string {
 		return "<0.1"
 	}
 	return fmt.Sprintf("%s%.1f", mark, *v)
+}
+
+// change returns a broker's figure before and after a plan, without its unit.
+func (m measure) change(b plans.Broker) string {
+	return arrow(m.text(b.Before.Usage), m.text(b.After.Usage))
 }
 
 // approximately returns the prefix "~" for a figure that is an estimate, and "" otherwise.
@@ -192,7 +209,7 @@ func brokerTable(list []plans.Broker) (t layout.Table) {
 			if m.isTraffic {
 				column = column.Optional(1)
 			}
-			add(column, func(b row) any { return arrow(m.text(b.Before.Usage), m.text(b.After.Usage)) })
+			add(column, func(b row) any { return m.change(b) })
 		}
 	}
 	if anyRow(func(b row) bool { return b.BytesIn+b.BytesOut > 0 }) {

@@ -24,7 +24,7 @@ func Check(w io.Writer, r *check.Report, o layout.Options) error {
 		}
 		reasons := phrase.Count(len(r.Reasons), "problem")
 		writeLeaderChanges(t, r.Leaders)
-		if p := r.Busiest; p != nil {
+		if p := r.Busiest; p != nil && p.NetworkOut >= idleTraffic {
 			t.Wrapped("", fmt.Sprintf("The busiest would be broker %d, which would send %s.", p.Broker, perSecond(p.NetworkOut)))
 			t.Blank()
 		}
@@ -70,7 +70,7 @@ func writeLeaderChanges(t *layout.Writer, changes []check.LeaderChange) {
 	layout.AddColumn(&rows, busiest[:n], layout.Right("broker"), func(b row) any { return int32(b.Broker) })
 	layout.AddColumn(&rows, busiest[:n], layout.Left("rack"), func(b row) any { return quoteIfNeeded(b.Rack) })
 	layout.AddColumn(&rows, busiest[:n], layout.Left("leaders"), func(b row) any { return arrowInt(b.Before, b.After) })
-	if busiest[0].OutAfter != nil {
+	if slices.ContainsFunc(busiest, func(b row) bool { return valueOr(b.OutAfter, 0) >= idleTraffic }) {
 		layout.AddColumn(&rows, busiest[:n],
 			layout.Left("sends"), func(b row) any { return arrow(perSecond(*b.OutBefore), perSecond(*b.OutAfter)) })
 	}

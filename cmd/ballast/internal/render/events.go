@@ -275,8 +275,10 @@ func barWords(p *event.Progress, width int) string {
 	if p.Left >= 0 && p.MovesDone < p.Moves {
 		parts = append(parts, formatSeconds(max(int64(p.Left), 1))+" left")
 	}
-	moves := fmt.Sprintf("%d of %s", p.MovesDone, phrase.Count(p.Moves, "move"))
-	parts = append(parts, phrase.Bytes(int64(p.Rate))+"/s", p.Reason(), moves)
+	if p.Bytes > 0 || p.Rate > 0 {
+		parts = append(parts, phrase.Bytes(int64(p.Rate))+"/s")
+	}
+	parts = append(parts, p.Reason(), fmt.Sprintf("%d of %s", p.MovesDone, phrase.Count(p.Moves, "move")))
 	if p.Bytes > 0 {
 		parts = append(parts, phrase.Bytes(p.BytesDone)+" of "+phrase.Bytes(p.Bytes))
 	}

@@ -15,8 +15,11 @@ import (
 // This file shows what would happen if a broker, a rack or a site failed: how many partitions become
 // unavailable, and how much load the busiest remaining broker gets.
 
+// idleTraffic is the rate, in bytes per second, below which the traffic of a broker matters to no decision.
+const idleTraffic = 100_000
+
 // failoverWords says how a plan changes the load of the busiest broker after a failure. It returns "" if the
-// load hardly changes. If the traffic is unknown, it counts leaders instead.
+// load hardly changes, or if the cluster is idle. If the traffic is unknown, it counts leaders instead.
 func failoverWords(t *plans.FailoverImpact) string {
 	before, after := t.TrafficBefore, t.TrafficAfter
 	if before == nil || after == nil {
@@ -31,7 +34,8 @@ func failoverWords(t *plans.FailoverImpact) string {
 	changes := false
 	change := func(before, after *state.Peak) string {
 		was, is := perSecond(before.NetworkOut), perSecond(after.NetworkOut)
-		changes = changes || was != is
+		isIdle := max(before.NetworkOut, after.NetworkOut) < idleTraffic
+		changes = changes || (was != is && !isIdle)
 		return arrow(was, is)
 	}
 	cases := []string{change(before.Broker, after.Broker) + " if a broker fails"}
@@ -51,9 +55,9 @@ func failoverWords(t *plans.FailoverImpact) string {
 }
 
 // failoverTable returns a table with the worst failure of a broker, a rack and a site. It returns no table if
-// the traffic is unknown or 0.
+// the traffic is unknown, or if the cluster is idle.
 func failoverTable(f *state.Failover) []layout.TitledTable {
-	if f == nil || f.Broker.NetworkOut == 0 {
+	if f == nil || f.Broker.NetworkOut < idleTraffic {
 		return nil
 	}
 	rows := layout.NewTable(layout.Left("fails"), layout.Right("busiest broker"), layout.Right("sends"))

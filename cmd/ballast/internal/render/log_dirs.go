@@ -139,7 +139,8 @@ func statusLogDirs(r *status.Report, o layout.Options) []layout.TitledTable {
 	moves := layout.Table{Columns: logDirMoveColumns(layout.Left("copied"), layout.Left("started by").Optional(1))}
 	for _, m := range r.LogDirMoves {
 		progress := phrase.Bytes(m.Bytes) + " of " + sizeWords(m.Of)
-		moves.Add(int32(m.Broker), partitionName(m.Topic, m.Partition), arrow(m.From, m.To), progress, Initiator(m.Ours))
+		name := partitionName(m.Topic, m.Partition)
+		moves.Add(int32(m.Broker), name, arrow(m.From, m.To), progress, initiatorIn(r, m.Ours))
 	}
 	title := "Log dirs"
 	list := severalLogDirs(r)

@@ -237,7 +237,9 @@ func valueWords(c plans.Change) (parts []string) {
 // reasonWords has the wording of the reasons for a partition's change. Other reasons are shown by their name.
 var reasonWords = map[plans.Reason]string{
 	plans.ReasonReplicationFactor: "replication factor",
-	plans.ReasonBrokerSet:         "brokers",
+	plans.ReasonBrokerSet:         "replicas.brokers",
+	plans.ReasonRackSet:           "replicas.racks",
+	plans.ReasonClass:             "replicas.class",
 	plans.ReasonTakeover:          "takes over the move in progress",
 	plans.ReasonInFlight:          "after the move in progress",
 }

@@ -39,6 +39,9 @@ func costFacts(p *plans.Plan, isFull bool) (out []layout.Fact) {
 	if m := p.Optimality.LeaderMoves; m.Planned > 0 {
 		add("Leaders", english.Plural(m.Planned, "leader moves", "leaders move")+lowerBoundWords(m)+handoverWords(p))
 	}
+	if words := gainWords(p); words != "" {
+		add("Brokers", words)
+	}
 	if words := takeoverWords(p); words != "" {
 		add("Takeover", words)
 	}

@@ -50,6 +50,10 @@ func Markdown(w io.Writer, p *plans.Plan, now time.Time) error {
 		b.values(p)
 		b.overview(p)
 	}
+	if words := gainWords(p); words != "" {
+		// The words have no names from the files or the cluster. But two signs of estimates would strike out a figure.
+		b.line("**Brokers:** %s\n", layout.Raw(strings.ReplaceAll(words, "~", `\~`)))
+	}
 	b.notices(diag.Group(allNotices(p)))
 	b.line("%s.\n", truncateMessage(summary(p, p.Review == nil)))
 	if words := outsideWords(p, layout.Options{}); words != "" {

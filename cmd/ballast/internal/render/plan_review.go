@@ -175,6 +175,8 @@ func causeWords(p *plans.Plan) []string {
 			words = append(words, "change "+noun)
 		case change != nil:
 			causes = append(causes, cause{verb: topicVerbs[change.Action], noun: noun, name: name})
+		case isDead(p, address):
+			causes = append(causes, cause{verb: "replace", noun: "dead broker", name: name})
 		case slices.Contains(drains, address):
 			causes = append(causes, cause{verb: "drain", noun: noun, name: name})
 		case isAccess:
@@ -203,4 +205,10 @@ func causeWords(p *plans.Plan) []string {
 		groups = append(groups, alike[0].verb+" "+objects)
 	}
 	return append(groups, words...)
+}
+
+// isDead reports whether an address is that of a dead broker whose replicas the plan rebuilds.
+func isDead(p *plans.Plan, address plans.Address) bool {
+	id, isBroker := address.Broker()
+	return isBroker && slices.ContainsFunc(p.Brokers, func(b plans.Broker) bool { return b.ID == id && b.Dead })
 }

@@ -56,6 +56,8 @@ func summary(p *plans.Plan, withWork bool) string {
 		line = "No changes beyond the moves in progress. Apply waits for them."
 	case p.IsIncomplete():
 		line = "No changes are possible now."
+	case p.LeavesClientsFailing():
+		line = "No changes, but clients are failing. Read the warnings."
 	case comparesOnlyAPart && p.Summary.TopicsUnchanged == 0 && !p.HasUnread():
 		line = "No changes."
 	}

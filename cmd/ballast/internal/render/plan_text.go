@@ -223,8 +223,11 @@ func writeInFlight(t *layout.Writer, moves []plans.InFlight) {
 	t.Line("Moves already in progress:")
 	n := t.ShownCount(len(moves), layout.FoldItems)
 	for _, m := range moves[:n] {
-		change := moveChange(m.Adding, m.Removing)
-		t.Line("  %s: %s (started by %s)", partitionName(m.Topic, m.Partition), change, Initiator(m.Ours))
+		line := partitionName(m.Topic, m.Partition) + ": " + moveChange(m.Adding, m.Removing)
+		if !m.StarterUnknown {
+			line += " (started by " + Initiator(m.Ours) + ")"
+		}
+		t.Line("  %s", line)
 	}
 	t.Folded("  ", len(moves)-n, "move")
 	t.Blank()

@@ -37,8 +37,8 @@ func writeStatus(w io.Writer, d *status.Report, o layout.Options, progressLast b
 		for _, n := range statusNotices(d, o) {
 			writeNotice(t, n)
 		}
-		writeMoves(t, d.Moves)
-		writeThrottles(t, d.Throttles)
+		writeMoves(t, d)
+		writeThrottles(t, d)
 		t.Line("Brokers as of %s:", d.TakenAt.UTC().Format(time.RFC3339))
 		writeStatusBrokers(t, d.Brokers)
 		if t.Full || len(d.Findings)+len(d.LogDirMoves) > 0 {
@@ -262,7 +262,8 @@ func statusFacts(d *status.Report) []layout.Fact {
 }
 
 // writeMoves writes the moves in progress, with a row for each copy.
-func writeMoves(t *layout.Writer, moves []status.Move) {
+func writeMoves(t *layout.Writer, r *status.Report) {
+	moves := r.Moves
 	if len(moves) == 0 {
 		return
 	}
@@ -280,13 +281,14 @@ func writeMoves(t *layout.Writer, moves []status.Move) {
 	for _, m := range moves[:n] {
 		name := partitionName(m.Topic, m.Partition)
 		change := moveChange(m.Adding, m.Removing)
+		initiator := initiatorIn(r, m.Ours)
 		for _, c := range m.Copies {
-			rows.Add(name, change, int32(c.Broker), copiedWords(c), measuredRate(c.Rate), secondsLeft(c.Left), Initiator(m.Ours))
+			rows.Add(name, change, int32(c.Broker), copiedWords(c), measuredRate(c.Rate), secondsLeft(c.Left), initiator)
 			name = ""
 			change = ""
 		}
 		if len(m.Copies) == 0 {
-			rows.Add(name, change, "", "", "", "", Initiator(m.Ours))
+			rows.Add(name, change, "", "", "", "", initiator)
 		}
 	}
 	t.Table("  ", rows)

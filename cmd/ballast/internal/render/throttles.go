@@ -10,18 +10,19 @@ import (
 	"ballast/internal/lists"
 	"ballast/internal/phrase"
 	"ballast/state"
+	"ballast/workflow/report/status"
 )
 
 // This file shows the replication throttles in a status report.
 
-func writeThrottles(t *layout.Writer, list []temporary.Throttle) {
-	if len(list) == 0 {
+func writeThrottles(t *layout.Writer, r *status.Report) {
+	if len(r.Throttles) == 0 {
 		return
 	}
 	t.Line("Throttles:")
-	rows := throttleTable(t.Options, list)
+	rows := throttleTable(t.Options, r)
 	t.Table("  ", rows)
-	if !t.Full && len(rows.Rows) < len(list) {
+	if !t.Full && len(rows.Rows) < len(r.Throttles) {
 		t.Line("  %s", t.Paint(layout.Dim, "use -full to see all"))
 	}
 	t.Blank()
@@ -29,12 +30,13 @@ func writeThrottles(t *layout.Writer, list []temporary.Throttle) {
 
 // throttleTable returns a table with a row for each distinct value of each throttle config. A config with many
 // values, such as the replica lists of a drain, gets a single row.
-func throttleTable(o layout.Options, list []temporary.Throttle) layout.Table {
+func throttleTable(o layout.Options, r *status.Report) layout.Table {
 	out := layout.NewTable(layout.Left("throttle"), layout.Left("value"), layout.Left("set by"), layout.Left("on"))
 	describe := func(value string, same []temporary.Throttle) {
-		out.Add(quoteIfNeeded(same[0].Name), value, Initiator(same[0].Ours), throttledResources(o, same))
+		out.Add(quoteIfNeeded(same[0].Name), value, initiatorIn(r, same[0].Ours), throttledResources(o, same))
 	}
-	for _, kind := range lists.GroupBy(list, func(t temporary.Throttle) string { return t.Name + Initiator(t.Ours) }) {
+	kindOf := func(t temporary.Throttle) string { return t.Name + Initiator(t.Ours) }
+	for _, kind := range lists.GroupBy(r.Throttles, kindOf) {
 		values := lists.GroupBy(kind, func(t temporary.Throttle) string { return t.Value })
 		if o.ShownCount(len(values), layout.FoldSimilar) < len(values) {
 			describe(valueRange(kind), kind)

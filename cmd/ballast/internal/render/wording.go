@@ -11,6 +11,7 @@ import (
 
 	"ballast/internal/phrase"
 	"ballast/state"
+	"ballast/workflow/report/status"
 )
 
 // This file formats durations, rates, changes and names, so that they read the same in all views.
@@ -154,6 +155,14 @@ func Initiator(ours bool) string {
 		return "ballast"
 	}
 	return "another tool"
+}
+
+// initiatorIn is like Initiator for a status report, which can lack the journal.
+func initiatorIn(r *status.Report, ours bool) string {
+	if r.JournalError != "" {
+		return "unknown"
+	}
+	return Initiator(ours)
 }
 
 // quoteIfNeeded quotes a name only if it could be misread without quotes. It returns "-" for an empty name.

@@ -1,0 +1,141 @@
+package render
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/dustin/go-humanize/english"
+
+	"ballast/internal/lists"
+	"ballast/internal/phrase"
+	"ballast/planner/plans"
+)
+
+// This file says in one line which broker gains most from a plan, in data, disk use, traffic or leaders.
+
+// A gain is worth a line from these sizes on.
+const (
+	notableDiskPoints = 5
+	// notableShare is the fraction by which data, traffic or leaders must rise.
+	notableShare = 0.25
+
+	// Smaller amounts are trivial, however little the broker had before.
+	notableBytes          = 1e9
+	notableBytesPerSecond = 1e6
+	notableLeaders        = 4
+)
+
+// gain describes what a plan adds to one broker.
+type gain struct {
+	broker int32
+	// weight ranks the gains of different brokers. It is 0 if no figure rises notably.
+	weight float64
+	// words has the figures, such as "29 -> 59 GB, disk 71 -> 82 %".
+	words string
+}
+
+// gainWords returns words such as "broker 3 gets most: 29 -> 59 GB, disk 71 -> 82 %", or "" if no broker gains
+// notably. Brokers with the same figures are named together.
+func gainWords(p *plans.Plan) string {
+	if !p.MovesReplicasOrLeaders() {
+		return ""
+	}
+	gains := gainsOf(p.Brokers)
+	var most gain
+	for _, g := range gains {
+		if g.weight > most.weight {
+			most = g
+		}
+	}
+	if most.weight == 0 {
+		return ""
+	}
+	equal := lists.Filter(gains, func(g gain) bool { return g.words == most.words })
+	who := phrase.Brokers(lists.Map(equal, func(g gain) int32 { return g.broker }))
+	return fmt.Sprintf("%s %s most: %s", who, english.PluralWord(len(equal), "gets", "get"), most.words)
+}
+
+// gainsOf returns the gain of each broker.
+func gainsOf(brokers []plans.Broker) []gain {
+	data := newQuantity(brokers, notableBytes, func(l plans.Load) int64 { return l.Bytes })
+	in := newQuantity(brokers, notableBytesPerSecond, func(l plans.Load) int64 { return valueOr(l.NetworkIn, -1) })
+	out := newQuantity(brokers, notableBytesPerSecond, func(l plans.Load) int64 { return valueOr(l.NetworkOut, -1) })
+	leaders := newQuantity(brokers, notableLeaders, func(l plans.Load) int64 { return int64(l.Leaders) })
+	return lists.Map(brokers, func(b plans.Broker) gain {
+		var parts []string
+		// The bytes and the share of the disk explain each other, so either one brings the other along.
+		if data.weight(b) > 0 || diskWeight(b) > 0 {
+			parts = NonEmpty(dataChange(b), diskChange(b))
+		}
+		if out.weight(b) > 0 {
+			parts = append(parts, trafficOut.change(b)+" MB/s out")
+		} else if in.weight(b) > 0 {
+			parts = append(parts, trafficIn.change(b)+" MB/s in")
+		}
+		if leaders.weight(b) > 0 {
+			parts = append(parts, arrowInt(b.Before.Leaders, b.After.Leaders)+" leaders")
+		}
+		return gain{
+			broker: int32(b.ID),
+			weight: max(diskWeight(b), data.weight(b), in.weight(b), out.weight(b), leaders.weight(b)),
+			words:  strings.Join(parts, ", "),
+		}
+	})
+}
+
+// quantity is something that brokers have more or less of, such as leaders.
+type quantity struct {
+	// of returns a broker's amount, or -1 if it is unknown.
+	of func(plans.Load) int64
+	// notable is the smallest rise that is not trivial.
+	notable float64
+	// mean is the amount per broker before the plan.
+	mean float64
+}
+
+func newQuantity(brokers []plans.Broker, notable float64, of func(plans.Load) int64) quantity {
+	q := quantity{of: of, notable: notable}
+	for i := range brokers {
+		q.mean += float64(max(0, of(brokers[i].Before))) / float64(len(brokers))
+	}
+	return q
+}
+
+// weight returns a broker's rise in units of notableShare, or 0 if the rise is not notable. A broker that had less
+// than the mean is measured against the mean. Otherwise an empty broker would outweigh a disk that fills up.
+func (q quantity) weight(b plans.Broker) float64 {
+	before := float64(q.of(b.Before))
+	rise := float64(q.of(b.After)) - before
+	if before < 0 || rise < max(q.notable, notableShare*before) {
+		return 0
+	}
+	return rise / (notableShare * max(before, q.mean, q.notable))
+}
+
+// diskWeight returns the rise of a broker's disk use in units of notableDiskPoints, or 0 if it is smaller or unknown.
+func diskWeight(b plans.Broker) float64 {
+	before, after := b.Before.DiskPercent, b.After.DiskPercent
+	if before == nil || after == nil || *after-*before < notableDiskPoints {
+		return 0
+	}
+	return (*after - *before) / notableDiskPoints
+}
+
+// dataChange returns words such as "29 -> 59 GB", or "" if the broker's data does not rise visibly.
+func dataChange(b plans.Broker) string {
+	before, after := phrase.Bytes(b.Before.Bytes), phrase.Bytes(b.After.Bytes)
+	if b.After.Bytes < b.Before.Bytes || before == after {
+		return ""
+	}
+	_, unit, _ := strings.Cut(after, " ")
+	return strings.TrimSuffix(before, " "+unit) + " -> " + after
+}
+
+// diskChange returns words such as "disk 71 -> 82 %", or "" if the disk use is unknown or looks the same.
+func diskChange(b plans.Broker) string {
+	isKnown := b.Before.DiskPercent != nil && b.After.DiskPercent != nil
+	if !isKnown || diskUse.text(b.Before.Usage) == diskUse.text(b.After.Usage) {
+		return ""
+	}
+	return "disk " + diskUse.change(b) + " %"
+}

@@ -1,0 +1,67 @@
+package render
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"ballast/planner/plans"
+	"ballast/state"
+)
+
+func TestAPlanNamesTheBrokerThatGainsMost(t *testing.T) {
+	stores := func(gigabytes int64, percent float64) plans.Load {
+		return plans.Load{Bytes: gigabytes * 1e9, Usage: state.Usage{DiskPercent: &percent}}
+	}
+	sends := func(bytesPerSecond int64, leaders int) plans.Load {
+		return plans.Load{Leaders: leaders, Usage: state.Usage{NetworkOut: &bytesPerSecond}}
+	}
+	type change = [2]plans.Load
+	for name, test := range map[string]struct {
+		brokers []change
+		want    string
+	}{
+		"data": {
+			[]change{{stores(29, 71), stores(40, 75)}, {stores(29, 71), stores(59, 82)}},
+			"broker 2 gets most: 29 -> 59 GB, disk 71 -> 82 %",
+		},
+		"equal traffic": {
+			[]change{{sends(90e6, 6), sends(270e6, 18)}, {sends(90e6, 6), sends(270e6, 18)}},
+			"brokers 1, 2 get most: 90 -> 270 MB/s out, 6 -> 18 leaders",
+		},
+		"a filling disk outweighs an empty broker": {
+			[]change{{stores(0, 0), stores(20, 2)}, {stores(700, 70), stores(850, 85)}},
+			"broker 2 gets most: 700 -> 850 GB, disk 70 -> 85 %",
+		},
+		"unknown disks": {[]change{{{Bytes: 500e6}, {Bytes: 20e9}}}, "broker 1 gets most: 500 MB -> 20 GB"},
+		"small rises":   {[]change{{stores(100, 50), stores(109, 54.5)}, {sends(90e6, 60), sends(110e6, 70)}}, ""},
+		"trivial sizes": {[]change{{{Bytes: 1e6}, {Bytes: 9e6}}, {sends(400, 1), sends(9000, 3)}}, ""},
+	} {
+		p := &plans.Plan{Summary: plans.Summary{ReplicasAdded: 1}}
+		for i, c := range test.brokers {
+			p.Brokers = append(p.Brokers, plans.Broker{ID: state.BrokerID(i + 1), Before: c[0], After: c[1]})
+		}
+		if got := gainWords(p); got != test.want {
+			t.Errorf("%s: got %q, want %q", name, got, test.want)
+		}
+		var review strings.Builder
+		if err := Markdown(&review, p, time.Time{}); err != nil {
+			t.Fatal(err)
+		}
+		unfolded, _, _ := strings.Cut(review.String(), "<details>")
+		checkShown(t, unfolded, test.want != "", "**Brokers:**")
+	}
+}
+
+func TestTheFailoverOfAnIdleClusterIsLeftOut(t *testing.T) {
+	impact := func(before, after int64) *plans.FailoverImpact {
+		return &plans.FailoverImpact{
+			TrafficBefore: &state.Failover{Broker: &state.Peak{NetworkOut: before}},
+			TrafficAfter:  &state.Failover{Broker: &state.Peak{NetworkOut: after}},
+		}
+	}
+	if got := failoverWords(impact(432, 467)); got != "" {
+		t.Errorf("an idle cluster gets %q", got)
+	}
+	checkShown(t, failoverWords(impact(432e3, 467e3)), true, "432 kB/s -> 467 kB/s")
+}

@@ -1,0 +1,101 @@
+package findings
+
+import (
+	"slices"
+
+	"ballast/config/diag"
+	"ballast/internal/lists"
+	"ballast/internal/phrase"
+	"ballast/planner/plans"
+	"ballast/state"
+)
+
+// This file keeps a plan from looking like an all-clear while the clients of its topics fail.
+
+// stillFailing names the partitions in a plan's scope that refuse writes now, and still do after the plan. The
+// argument with is the cluster after the plan.
+//
+// A topic can match its declaration while its brokers are dead, because their replicas belong to the addresses of
+// those brokers.
+func stillFailing(with *cluster, c Change) []Finding {
+	if c.Plan == nil {
+		return nil
+	}
+	var failing []state.TopicPartition
+	var toRebuild []state.BrokerID
+	for tp, p := range c.Live.Partitions {
+		if !failsClients(c.Live, tp, p) || !c.InScope(plans.TopicAddress(tp.Topic)) {
+			continue
+		}
+		after := c.With.Partition(tp)
+		if after == nil || !failsClients(c.With, tp, after) || with.isLost(after) {
+			continue
+		}
+		// If a repair is in scope, and yet is not planned, another finding or an error says why.
+		dead := lists.Filter(after.Replicas, func(id state.BrokerID) bool { return with.isGivenUp(after, id) })
+		if slices.ContainsFunc(dead, func(id state.BrokerID) bool { return c.Plan.Scope.Has(plans.BrokerAddress(id)) }) {
+			continue
+		}
+		failing = append(failing, tp)
+		toRebuild = state.Union(toRebuild, dead...)
+	}
+	if len(failing) == 0 {
+		return nil
+	}
+	return []Finding{describeFailing(c.Live, failing, toRebuild)}
+}
+
+// failsClients reports whether a partition is offline, or refuses writes with acks=all for lack of a replica in sync.
+// A replication factor below the min ISR has a finding of its own.
+func failsClients(s *state.Snapshot, tp state.TopicPartition, p *state.Partition) bool {
+	if p.Leader == state.NoLeader {
+		return true
+	}
+	if len(p.ISR) == len(p.Replicas) {
+		return false
+	}
+	minISR, isKnown := s.Topic(tp.Topic).MinISR()
+	return isKnown && !s.Writable(p, minISR) && len(p.OutOfSync()) > 0
+}
+
+// isGivenUp reports whether a partition's replica is lost with a broker or a log dir that is declared dead.
+func (c *cluster) isGivenUp(p *state.Partition, id state.BrokerID) bool {
+	block := c.config.DeclaredBroker(id)
+	if !c.alive.Get(id) {
+		return block.Dead
+	}
+	isEmptied := func(d state.LogDir) bool { return d.Offline && block.LogDirs.At(d.Path).Empties() }
+	return slices.Contains(p.Offline, id) && slices.ContainsFunc(c.snapshot.Broker(id).LogDirs, isEmptied)
+}
+
+// describeFailing returns the finding for partitions that keep refusing writes. The argument toRebuild lists the
+// brokers whose addresses would repair them.
+func describeFailing(live *state.Snapshot, failing []state.TopicPartition, toRebuild []state.BrokerID) Finding {
+	topics := slices.Compact(lists.Map(failing, func(tp state.TopicPartition) string { return tp.Topic }))
+	h := harm{offline: map[state.TopicPartition]bool{}, unwritable: lists.Set(failing)}
+	for _, tp := range failing {
+		h.offline[tp] = live.Partition(tp).Leader == state.NoLeader
+	}
+	f := Finding{
+		Code:       plans.StillFailing,
+		Summary:    phrase.Capitalize(phrase.NounAndList("topic", "%q", topics)) + " will still refuse writes",
+		Detail:     h.effect(live, failing),
+		Partitions: failing,
+	}
+	if len(toRebuild) == 0 {
+		f.Detail += "This plan does not repair that. `ballast status` names the cause."
+		return f
+	}
+	slices.Sort(toRebuild)
+	f.Detail += "This plan does not cover the lost replicas of " + phrase.Brokers(toRebuild) + "."
+	return f.with(rebuild(toRebuild...))
+}
+
+// rebuild returns the remedy for the replicas of brokers, or of their log dirs, that are already declared dead.
+func rebuild(dead ...state.BrokerID) diag.Remedy {
+	return diag.Remedy{
+		Purpose: "If no run is rebuilding them",
+		Command: phrase.ApplyBrokersCommand(dead...),
+		Repairs: true,
+	}
+}
