@@ -51,16 +51,6 @@ func (l *lab) expectNoBlame() {
 	}
 }
 
-// firstRequest returns how long after the first event the cluster got the first request of a kind.
-func (l *lab) firstRequest(key kmsg.Key) time.Duration {
-	l.Helper()
-	requests := l.Requests(key.Int16())
-	if len(requests) == 0 {
-		l.Fatalf("no %s was sent\n%s", key.Name(), l.eventLog())
-	}
-	return requests[0].At.Sub(l.events[0].At)
-}
-
 func TestEveryKindOfWriteIsWaitedFor(t *testing.T) {
 	t.Parallel()
 	configured := pinnedTopic("orders", list(1, 3))
@@ -157,19 +147,30 @@ func TestACancelByAnotherToolIsNoticedDespiteALag(t *testing.T) {
 }
 
 func TestARepairOfRefusedWritesDoesNotWaitForALag(t *testing.T) {
-	orders := withOverride(liveTopic("orders", 20*mb, list(1, 3)), state.MinISRConfig, "2")
-	withLag(t, longLag, []state.Topic{orders}, func(l *lab) {
-		l.must(l.StopBroker(3))
-		l.letBrokersCatchUp()
-		repaired := pinnedTopic("orders", list(1, 5))
-		repaired.Config[state.MinISRConfig] = "2"
-		repaired.Config["segment.ms"] = "3600000"
-		l.expectDone(l.plan(impatient(repaired)))
-		if after := l.firstRequest(kmsg.AlterPartitionAssignments); after > 10*time.Second {
-			l.Errorf("the repair started after %s, want at most 10s\n%s", after, l.eventLog())
-		}
-		l.expectMessage("brokers do not show it yet")
-	})
+	t.Parallel()
+	for who, late := range map[string][]state.BrokerID{"all": list(1, 2, 4, 5, 6), "one survivor": list(1)} {
+		t.Run(who, func(t *testing.T) {
+			orders := liveTopic("orders", 20*mb, list(1, 3), list(2, 3), list(1, 3), list(2, 3))
+			withLag(t, 0, []state.Topic{withOverride(orders, state.MinISRConfig, "2")}, func(l *lab) {
+				l.must(l.StopBroker(3))
+				for _, id := range late {
+					l.must(l.DelayMetadata(id, longLag))
+				}
+				repaired := pinnedTopic("orders", list(1, 5), list(2, 5), list(1, 5), list(2, 5))
+				repaired.Config[state.MinISRConfig] = "2"
+				repaired.Config["segment.ms"] = "3600000"
+				d := impatient(repaired)
+				d.Apply.MaxMovesPerBroker = 1
+				l.expectDone(l.plan(d))
+				requests := l.Requests(kmsg.AlterPartitionAssignments.Int16())
+				if last := requests[len(requests)-1].At.Sub(l.events[0].At); len(requests) < 2 || last >= longLag {
+					l.Errorf("the last of %d batches started after %s\n%s", len(requests), last, l.eventLog())
+				}
+				l.expectMessage("brokers do not show it yet")
+				l.expectNoBlame()
+			})
+		})
+	}
 }
 
 func TestAPauseAndACancelWriteAtOnceAndWaitForTheBrokers(t *testing.T) {

@@ -221,7 +221,7 @@ func TestADrainEndsIfAnOperatorRemovesItsCordon(t *testing.T) {
 	// Apply never sees the cordon, as if something had removed it at once.
 	b.box.HideConfig(state.CordonConfig, math.MaxInt32*time.Second, 0)
 	var warnings []string
-	request := workflow.ApplyRequest{Events: func(e event.Event) {
+	request := workflow.ApplyRequest{AutoApprove: true, Events: func(e event.Event) {
 		if e.Kind == event.Warning {
 			warnings = append(warnings, e.Message)
 		}
@@ -232,7 +232,8 @@ func TestADrainEndsIfAnOperatorRemovesItsCordon(t *testing.T) {
 	}
 	applied, err := workflow.Apply(t.Context(), workflow.Options{Dir: b.dir}, request)
 	b.must(err)
-	if applied.Exit != apply.ExitDone || !strings.Contains(strings.Join(warnings, "\n"), "Broker 1 does not show its cordon") {
+	hasWarned := strings.Contains(strings.Join(warnings, "\n"), "Broker 1 does not show its cordon")
+	if applied.Exit != apply.ExitDone || !hasWarned {
 		t.Errorf("got exit %d and the warnings %q, want exit 0 and a warning about the cordon", applied.Exit, warnings)
 	}
 	b.checkText(b.box.Snapshot().Loads()[1].Replicas, "0")

@@ -51,6 +51,9 @@ func (w *window) refresh() {
 		if !m.inFlight(w.session.View) || m.stalled() || m.givesWay() || isSlowed(w.session, w.job, m.Partition()) {
 			continue
 		}
+		if m.Late && m.IsUrgent() {
+			continue // The controller has ended this repair, so the next one need not wait until the brokers show that.
+		}
 		inFlight := m.remaining
 		inFlight.Arrived = m.arrivedPerCopy()
 		w.schedule.Add(&inFlight)

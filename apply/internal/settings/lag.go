@@ -60,6 +60,22 @@ func (s *Settings) doubtRemoval(v *wantedValue, record *temporary.Setting) {
 	}
 }
 
+// decide is temporary.Set for the last reading of a value. Usually nothing is written while brokers disagree. But if
+// some of them are late to show ballast's last throttle, the write of the next one must not wait for them.
+func (s *Settings) decide(
+	key temporary.Key, v *wantedValue, record *temporary.Setting,
+) (temporary.Action, temporary.Setting) {
+	isOwnThrottle := record != nil && !record.IsMinISR() && !record.Restored && !v.lost
+	lastIsLate := s.isLate(v, nil) && s.session.View.At.Sub(v.latestAt) >= session.LateAfter
+	if v.reading.IsDisputed() && isOwnThrottle && lastIsLate && v.latest != v.Value {
+		assumed := temporary.Observed{Known: true, Own: record.Latest()}
+		if action, next := temporary.Set(key, record, v.Value, assumed, v.attempt); action == temporary.Write {
+			return action, next
+		}
+	}
+	return temporary.Set(key, record, v.Value, v.reading.Observed, v.attempt)
+}
+
 // forgottenRecord is the record of a setting that this run has restored, and has removed from the journal.
 type forgottenRecord struct {
 	temporary.Setting

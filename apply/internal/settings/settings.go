@@ -360,7 +360,7 @@ func (s *Settings) compare(verify bool) ([]decision, error) {
 		}
 		s.doubtRemoval(v, record)
 		v.attempt.InTransit = s.session.Clock.Now().Before(v.resendAt)
-		action, next := temporary.Set(key, record, v.Value, shown[key].Observed, v.attempt)
+		action, next := s.decide(key, v, record)
 		if shown[key].Known && shown[key].Own == nil {
 			v.missing = s.session.Clock.Now()
 		} else if shown[key].Known {
