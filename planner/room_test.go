@@ -330,3 +330,19 @@ func TestTheEndOfADemotionEvensOutTraffic(t *testing.T) {
 		}
 	}
 }
+
+func TestTrafficDoesNotMakeATopicUnevenAtTheEndOfADemotion(t *testing.T) {
+	onEverydayClusters(t, 3, func(t *testing.T, e *everyday) {
+		random := rand.New(rand.NewPCG(1, 2))
+		for _, p := range e.live.Partitions {
+			p.ReadRate = state.Rate{Known: true, BytesPerSecond: 1000 << random.IntN(15)}
+		}
+		e.demote()
+		e.apply(t)
+		setBlock(e.Desired, config.Broker{ID: 1, Leads: true})
+		e.apply(t)
+		if led := (&state.Snapshot{Topics: e.live.Topics[:1]}).Loads()[1].Leaders; led < 3 || led > 5 {
+			t.Errorf("the broker leads %d partitions of the first topic, want about its share of 4", led)
+		}
+	})
+}

@@ -66,15 +66,9 @@ func (m *model) promote(place int, lists []int16) {
 		r.handOver(candidates[b], b, r.ruleAsks)
 	}
 	for b := range int16(len(m.Brokers)) {
-		if r.surplus[b] >= (promoteBelow-1)*r.share[b] {
-			continue
+		if r.surplus[b] < (promoteBelow-1)*r.share[b] {
+			r.handOver(candidates[b], b, r.evensShares)
 		}
-		if place == firstPlace {
-			// Busy partitions even out the traffic. The quietest ones then make up the number.
-			slices.SortStableFunc(candidates[b], func(x, y *partition) int { return cmp.Compare(x.sends(), y.sends()) })
-			r.handOverTraffic(candidates[b], b)
-		}
-		r.handOver(candidates[b], b, r.evensShares)
 	}
 }
 
@@ -164,18 +158,18 @@ func (p *partition) sends() float64 { return p.loadWith(len(p.brokers))[NetworkO
 func (r *promoter) evensTraffic(p *partition, b int16) bool {
 	const clearlyLess = 0.95
 	from := r.holder(p)
-	isBusy := p.sends() > 0 && r.sent[from] > negligibleRate
+	isBusy := r.sent[from] > negligibleRate
 	return isBusy && (r.sent[b]+p.sends())/r.weight(b) < clearlyLess*r.sent[from]/r.weight(from)
 }
 
-// handOverTraffic makes broker b the leader of partitions as long as that evens out both counts and traffic. It always
-// tries the busiest partition of the busiest broker next. The partitions must be sorted with the quietest first.
-func (r *promoter) handOverTraffic(partitions []*partition, b int16) {
+// handOverBusy makes broker b the leader of wanted partitions as long as that evens out the traffic. It always tries
+// the busiest partition of the busiest broker next. The partitions must be sorted with the quietest first.
+func (r *promoter) handOverBusy(partitions []*partition, b int16, isWanted func(*partition) bool) {
 	ledBy := make([][]*partition, len(r.Brokers))
 	var leaders []int16
 	for _, p := range partitions {
 		from := r.holder(p)
-		if from == b || p.sends() == 0 {
+		if p.sends() == 0 || !isWanted(p) {
 			continue
 		}
 		if ledBy[from] == nil {
@@ -187,7 +181,7 @@ func (r *promoter) handOverTraffic(partitions []*partition, b int16) {
 	for len(leaders) > 0 {
 		from := slices.MaxFunc(leaders, byTraffic)
 		last := len(ledBy[from]) - 1
-		if p := ledBy[from][last]; r.evensShares(p, b) && r.evensTraffic(p, b) {
+		if p := ledBy[from][last]; isWanted(p) && r.evensTraffic(p, b) {
 			r.give(p, b)
 		}
 		ledBy[from] = ledBy[from][:last]
@@ -198,9 +192,13 @@ func (r *promoter) handOverTraffic(partitions []*partition, b int16) {
 }
 
 // handOver gives broker b the place in each partition for which a condition holds. It goes through the
-// partitions in rounds, and those with the highest gain come first.
+// partitions in rounds, and those with the highest gain come first. Within a round for the first place, busy
+// partitions even out the traffic, and the quietest ones then make up the number.
 func (r *promoter) handOver(partitions []*partition, b int16, isWanted func(*partition, int16) bool) {
 	partitions = slices.Clone(partitions)
+	if r.place == firstPlace {
+		slices.SortStableFunc(partitions, func(x, y *partition) int { return cmp.Compare(x.sends(), y.sends()) })
+	}
 	for {
 		partitions = slices.DeleteFunc(partitions, func(p *partition) bool { return r.holder(p) == b || !isWanted(p, b) })
 		if len(partitions) == 0 {
@@ -212,8 +210,12 @@ func (r *promoter) handOver(partitions []*partition, b int16, isWanted func(*par
 		}
 		// One round takes all gains within an eighth of the highest, so that a large topic needs few rounds.
 		least := highest - max(highest, -highest)/8
+		isInRound := func(p *partition) bool { return r.holder(p) != b && r.gain(p, b) >= least && isWanted(p, b) }
+		if r.place == firstPlace {
+			r.handOverBusy(partitions, b, isInRound)
+		}
 		for _, p := range partitions {
-			if r.gain(p, b) >= least && isWanted(p, b) {
+			if isInRound(p) {
 				r.give(p, b)
 			}
 		}
