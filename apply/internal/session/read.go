@@ -116,6 +116,9 @@ func (r Reading) IsDisputed() bool { return !r.Known && len(r.Brokers) > 0 }
 func (r Reading) Number() int { return topicconfig.IntValue(r.Effective.Value) }
 
 // add returns the reading with one more broker's answer. A failed read leaves it unchanged.
+//
+// If brokers disagree about the topic's own value, the reading is unknown, and moves that depend on it wait. On
+// Kafka 4.4, a restarted broker can report the value of a deleted topic that had the same name.
 func (r Reading) add(from state.BrokerID, key temporary.Key, configs map[string]state.ConfigValue, err error) Reading {
 	deleted := errors.Is(err, kerr.UnknownTopicOrPartition)
 	if err != nil && !deleted {

@@ -161,6 +161,7 @@ func (s *Session) LimitTo(maxDuration time.Duration, work func() error) error {
 
 // AllowCleanUp lets an interrupted session read and write for another writeGrace, so that it can restore
 // its temporary settings. Call the returned function afterwards.
+// A request that is still unanswered at the end can reach Kafka after the process has exited.
 func (s *Session) AllowCleanUp() (done func()) {
 	if s.ReadCtx.Err() == nil {
 		return func() {}

@@ -40,6 +40,7 @@ func topicOfMinISR(record temporary.Setting) string {
 // Unused returns the journal's settings that are not wanted, and can be restored now. It leaves out the
 // throttles of brokers that are down, and reports each such broker once. A later run removes those
 // throttles after the broker has returned.
+// If several brokers have stale metadata, a broker that has restarted can still appear to be down.
 func (s *Settings) Unused(wanted temporary.Wanted) []temporary.Setting {
 	return lists.Filter(s.session.Recorded.SortedSettings(), func(record temporary.Setting) bool {
 		if _, needed := wanted[record.Key]; needed || s.KeepAll {
