@@ -111,8 +111,9 @@ func stuckPartitions(p *placedPlan) (found []Finding) {
 	for reason, words := range stuckWords {
 		for i, row := range p.plan.Brokers {
 			if stuck := p.Brokers[i].Stuck[StuckReason(reason)]; len(stuck) > 0 {
+				summary := fmt.Sprintf(words.summary, row.ID, phrase.Count(len(stuck), "partition"))
 				detail := fmt.Sprintf(words.detail, phrase.List("%s", stuck))
-				f := p.aboutBroker(words.code, row.ID, fmt.Sprintf(words.summary, row.ID, phrase.Count(len(stuck), "partition")), detail)
+				f := p.aboutBroker(words.code, row.ID, summary, detail)
 				if p.config.DeclaredBroker(row.ID).Dead && !row.Drains {
 					f.Remedies = []diag.Remedy{rebuild(row.ID)}
 				} else if words.remedies != nil {
@@ -198,9 +199,8 @@ func unevenBytes(p *placedPlan) []Finding {
 	if (most-least)*100 <= most*maxGapPercent {
 		return nil
 	}
-	return []Finding{aboutPlan("bytes_uneven", fmt.Sprintf("Brokers will hold between %s and %s", phrase.Bytes(least), phrase.Bytes(most)),
-		"The plan balances the number of replicas.").
-		with(balanceDisks)}
+	summary := fmt.Sprintf("Brokers will hold between %s and %s", phrase.Bytes(least), phrase.Bytes(most))
+	return []Finding{aboutPlan("bytes_uneven", summary, "The plan balances the number of replicas.").with(balanceDisks)}
 }
 
 // unevenForLackOfSpace names the topics with balance = "topic" that stay uneven because a broker is too full.

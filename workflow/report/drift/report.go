@@ -193,16 +193,27 @@ func Make(tool string, p *plans.Plan, s *state.Snapshot, d *config.Desired) *Rep
 	return r
 }
 
+// hidesNothing reports whether a diagnostic only refuses a change. The report lists that difference anyway.
+func hidesNothing(d diag.Diagnostic) bool {
+	if d.LeftOut != "" {
+		return true
+	}
+	switch d.Code {
+	case plans.ValueRefused, plans.ValueUnsafe, plans.ClusterLockout:
+		return true
+	case "policy":
+		// A policy about the whole plan can refuse all changes of a team. That counts as an error of the team.
+		return plans.Address(d.Address).Block() != "team"
+	}
+	return false
+}
+
 // addDiagnostics adds the errors of a plan, and its warnings about declarations. A warning that
 // hides differences is an error.
 func (r *Report) addDiagnostics(p *plans.Plan) {
 	for _, d := range p.Diagnostics {
-		// A policy about the whole plan can refuse all changes of a team. That counts as an error of the team.
-		isOfWholeTeam := plans.Address(d.Address).Block() == "team"
 		switch {
-		// These errors hide nothing, because the differences are listed anyway.
-		case d.Code == plans.ValueRefused || d.Code == plans.ValueUnsafe || d.Code == plans.ClusterLockout || (d.Code == "policy" && !isOfWholeTeam),
-			d.LeftOut != "":
+		case hidesNothing(d):
 			d.Severity, d.LeftOut = diag.SeverityWarning, ""
 			r.Warnings = append(r.Warnings, d)
 		case d.Severity == diag.SeverityError || plans.HidesDifferences(d):
