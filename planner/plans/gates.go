@@ -44,7 +44,8 @@ func (p *Plan) Gates() (gates []string) {
 func (p *Plan) waitsForSync() bool {
 	for _, c := range p.Changes {
 		for _, a := range c.Assignments {
-			addsLiveReplicas := len(a.After) > len(a.Before)
+			replacesDeadReplica := slices.Contains(a.Reasons, ReasonDead) && a.Copies() > 0
+			addsLiveReplicas := replacesDeadReplica || len(a.After) > len(a.Before)
 			onlyReorders := Move{Before: a.Before, After: a.After}.OnlyReordersFollowers()
 			if !addsLiveReplicas && !onlyReorders {
 				return true
