@@ -191,10 +191,12 @@ func (w *lagWatch) brokersToAsk(t *step.Task, witness []state.BrokerID) []state.
 	v, seen := w.session.View, w.watched[t]
 	kind, isPlacer := t.Kind.(step.Placer)
 	_, isCopier := t.Kind.(step.Copier)
+	looksChanged := t.Seen == step.StageConflict || t.Seen == step.StageAltered
+	isLatePlacement := isPlacer && t.Late
 	switch {
 	case t.Topic == "", t.Step == nil:
 		return nil
-	case t.Seen == step.StageConflict, t.Seen == step.StageAltered, isPlacer && t.Late:
+	case looksChanged, isLatePlacement:
 		return v.LiveBrokers()
 	case !isPlacer, !isCopier, len(kind.Receivers(t)) == 0, w.isOverdue(seen.since):
 		return nil

@@ -163,9 +163,10 @@ func (l *loop) finish() error {
 	isSweep := l.startSweep()
 	for _, q := range l.queues {
 		for _, t := range q.tasks {
+			isWaiting := t.Status == step.Pending && (t.Blocked() || t.Turn == step.FarBack)
 			switch {
 			case t.Finished():
-			case !isSweep && t.Status == step.Pending && (t.Blocked() || t.Turn == step.FarBack):
+			case isWaiting && !isSweep:
 				t.Seen = step.StageUnknown // It cannot start without a check.
 			default:
 				l.updateStatus(t, l.check(t))
@@ -422,6 +423,11 @@ func (l *loop) failUnconsented(tasks []*step.Task) ([]*step.Task, error) {
 	return lists.Filter(tasks, isUnfinished), nil
 }
 
+// refusesPlacement reports whether an error is one with which a hosted cluster refuses a list of replicas.
+func refusesPlacement(err error) bool {
+	return state.CauseOf(err).IsDenial() || errors.Is(err, kerr.InvalidReplicaAssignment)
+}
+
 // send sends one request for tasks of the same kind. Depending on Kafka's answer, each task then counts as
 // submitted, is scheduled for a retry, or fails.
 func (l *loop) send(kind step.Kind, tasks []*step.Task) error {
@@ -454,7 +460,7 @@ func (l *loop) send(kind step.Kind, tasks []*step.Task) error {
 			down := l.downBrokers(t)[0]
 			why := fmt.Sprintf("%v. Broker %d is down, and may be unregistered", err, down)
 			l.failOutdated(t, why, plans.ReplaceBroker(down))
-		case len(t.Step.Moves) > 0 && (state.CauseOf(err).IsDenial() || errors.Is(err, kerr.InvalidReplicaAssignment)):
+		case len(t.Step.Moves) > 0 && refusesPlacement(err):
 			l.fail(t, err.Error(), plans.HostedAdvice)
 		default:
 			l.fail(t, err.Error())

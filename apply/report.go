@@ -76,9 +76,11 @@ func reportDone(s *session.Session, steps int, info step.Info, ended []*step.Tas
 		case t.Status != step.Succeeded, t.Step == nil:
 		case t.Ours:
 			ours[verb] = append(ours[verb], t)
-		// A step that needs another step is often done as a side effect, such as an election after a move.
-		// That is not worth an event, and neither is a move that its demotion has completed.
-		case len(t.Step.Needs) == 0 && (t.Move == nil || !t.Blocked()):
+		case len(t.Step.Needs) > 0:
+			// Such a step is often done as a side effect, like an election after a move. That is not worth an event.
+		case t.Move != nil && t.Blocked():
+			// Neither is a move that its demotion has completed.
+		default:
 			already[verb] = append(already[verb], t)
 		}
 	}
@@ -159,14 +161,15 @@ func (w *waitReporter) report(s *session.Session, timeout config.Seconds, tasks 
 		w.longest[b.Gate] = max(w.longest[b.Gate], b.Seconds)
 	}
 	hasNews := slices.ContainsFunc(blockers, func(b event.Blocker) bool { return !w.blockers[b.Key()] })
+	isDue := hasNews || now.Sub(w.reported) >= session.RepeatEvery
 	switch {
 	case len(blockers) == 0 && len(w.blockers) > 0:
 		s.Emit(event.Event{Kind: event.GateOpen, Message: "No longer waiting"})
-	case len(blockers) > 0 && (hasNews || now.Sub(w.reported) >= session.RepeatEvery):
+	case len(blockers) > 0 && isDue:
 		w.reported = now
 		longest := slices.Max(lists.Map(blockers, func(b event.Blocker) float64 { return b.Seconds }))
 		limit := float64(timeout)
-		if !slices.ContainsFunc(blockers, func(b event.Blocker) bool { return !b.IsLag() }) {
+		if lists.All(blockers, func(b event.Blocker) bool { return b.IsLag() }) {
 			limit = max(state.LagTimeout.Seconds(), longest) // Progress extends this wait.
 		}
 		s.Emit(event.Event{

@@ -129,8 +129,10 @@ func resume(s *session.Session, o *Options) (err error) {
 	}
 	// A higher throttle is not reused, because anybody who can write to the journal could then remove the
 	// limit.
-	switch earlier, configured := *begin.Throttle, o.Plan.Apply.BytesPerSecond; {
-	case earlier > 0 && (configured == 0 || earlier < configured):
+	earlier, configured := *begin.Throttle, o.Plan.Apply.BytesPerSecond // 0 means no limit.
+	wasSlower := earlier > 0 && (configured == 0 || earlier < configured)
+	switch {
+	case wasSlower:
 		o.Throttle = begin.Throttle
 	case earlier != configured:
 		s.Warn("This run uses the configured throttle, %s. "+

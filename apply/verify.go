@@ -32,8 +32,7 @@ type Verified struct {
 }
 
 // verify compares the plan's request with the cluster, and sets Remainder and Verified. It returns the cluster, or nil
-// if that cannot be read. A broker can answer with old metadata, so it retries after an unexpected difference, and
-// waits while the brokers disagree about that.
+// if that cannot be read.
 func (res *Result) verify(s *session.Session, awaitAgreement func(context.Context, []string)) *state.Snapshot {
 	plan := res.Plan
 	if len(plan.Steps) == 0 {
@@ -43,41 +42,72 @@ func (res *Result) verify(s *session.Session, awaitAgreement func(context.Contex
 	if awaitAgreement != nil {
 		awaitAgreement(s.ReadCtx, lists.Map(plan.Changes, func(c plans.Change) string { return c.Topic }))
 	}
-	expected := lists.Set(lists.Map(plan.Unmet, plans.Unmet.String))
+	return res.compareUntilSettled(s)
+}
+
+// compareUntilSettled repeats compare while it finds a surprise, which is a difference that the plan does not expect.
+// A broker can answer with old metadata, so a surprise is believed only once it has settled.
+func (res *Result) compareUntilSettled(s *session.Session) *state.Snapshot {
+	const longestWait = 2 * time.Second
+	expected := lists.Set(lists.Map(res.Plan.Unmet, plans.Unmet.String))
 	isSurprise := func(u plans.Unmet) bool { return u.State != plans.Temporary && !expected[u.String()] }
-	began := s.Clock.Now()
-	var lag session.LagReporter
-	wasDisputed := true
-	for wait := session.ShortestWait; ; wait = min(2*wait, 2*time.Second) {
-		live, err := finalMetadata(s, plan, wait > session.ShortestWait)
-		if err == nil {
-			res.Remainder = plan.Remainder(withResults(s, plan, live))
-			res.Verified = countVerified(plan, res.Remainder)
-		} else {
-			unread := plans.Unmet{
-				Key:    plans.Key{Address: "cluster"},
-				State:  plans.Unverified,
-				Reason: "it cannot be read: " + err.Error(),
-			}
-			res.Remainder, res.Verified = append([]plans.Unmet{unread}, plan.Unmet...), Verified{}
-		}
-		surprises := lists.Filter(res.Remainder, isSurprise)
-		if len(surprises) == 0 {
+	brokers := settling{began: s.Clock.Now()}
+	wait := session.ShortestWait
+	for try := 1; ; try++ {
+		isRetry := try > 1
+		live := res.compare(s, isRetry)
+		if !slices.ContainsFunc(res.Remainder, isSurprise) {
 			return live
 		}
-		waited := s.Clock.Now().Sub(began)
-		isDisputed := brokersDisagree(s, plan, surprises)
-		if isDisputed {
-			lag.Report(s, "the same result of the plan")
-			markUnverified(res.Remainder, isSurprise)
-		}
-		// The brokers may have caught up only after they were read, so their agreement must last for two tries.
-		isSettled := !isDisputed && !wasDisputed && waited >= session.MetadataGracePeriod
-		if isSettled || waited >= state.LagTimeout || s.Sleep(wait) != nil {
+		isFinal := brokers.ask(s, res, isSurprise)
+		if isFinal || s.Sleep(wait) != nil {
 			return live
 		}
-		wasDisputed = isDisputed
+		wait = min(2*wait, longestWait)
 	}
+}
+
+// compare reads the cluster once, and sets Remainder and Verified. It returns nil if the cluster cannot be read.
+func (res *Result) compare(s *session.Session, isRetry bool) *state.Snapshot {
+	plan := res.Plan
+	live, err := finalMetadata(s, plan, isRetry)
+	if err != nil {
+		unread := plans.Unmet{
+			Key:    plans.Key{Address: "cluster"},
+			State:  plans.Unverified,
+			Reason: "it cannot be read: " + err.Error(),
+		}
+		res.Remainder = append([]plans.Unmet{unread}, plan.Unmet...)
+		res.Verified = Verified{}
+		return live
+	}
+	res.Remainder = plan.Remainder(withResults(s, plan, live))
+	res.Verified = countVerified(plan, res.Remainder)
+	return live
+}
+
+// settling follows what the brokers say about surprises, from one try to the next.
+type settling struct {
+	began time.Time
+	// agreements counts the tries in a row in which the brokers have agreed.
+	agreements int
+	lag        session.LagReporter
+}
+
+// ask asks the brokers about the surprises of a result, and marks these as unverified if the brokers disagree.
+// It reports whether the result is final, because it has settled or because the time is up.
+func (st *settling) ask(s *session.Session, res *Result, isSurprise func(plans.Unmet) bool) (isFinal bool) {
+	waited := s.Clock.Now().Sub(st.began)
+	if brokersDisagree(s, res.Plan, lists.Filter(res.Remainder, isSurprise)) {
+		st.agreements = 0
+		st.lag.Report(s, "the same result of the plan")
+		markUnverified(res.Remainder, isSurprise)
+	} else {
+		st.agreements++
+	}
+	// The brokers may have caught up only after they were read, so their agreement must last for two tries.
+	isSettled := st.agreements >= 2 && waited >= session.MetadataGracePeriod
+	return isSettled || waited >= state.LagTimeout
 }
 
 // markUnverified turns the unexpected conflicts of a remainder into entries that blame nobody.
@@ -109,7 +139,8 @@ func withResults(s *session.Session, plan *plans.Plan, live *state.Snapshot) *st
 	if len(plan.Access) > 0 {
 		live.Access, _ = s.Cluster.Access(s.ReadCtx)
 	}
-	if kinds := lists.Map(plan.Values, func(c plans.ValueChange) *state.ValueKind { return c.Kind() }); len(kinds) > 0 {
+	if len(plan.Values) > 0 {
+		kinds := lists.Map(plan.Values, func(c plans.ValueChange) *state.ValueKind { return c.Kind() })
 		_ = s.Cluster.AddValues(s.ReadCtx, live, slices.Compact(kinds))
 	}
 	return temporary.WithoutHolds(live, s.Recorded.SortedSettings())
@@ -139,17 +170,21 @@ func addConfigs(s *session.Session, plan *plans.Plan, live *state.Snapshot) {
 		}
 	}
 	shown, _ := s.ReadConfigs(keys, nil)
-	for _, keys := range lists.GroupBy(keys, temporary.Key.Resource) {
-		if slices.ContainsFunc(keys, func(k temporary.Key) bool { return !shown[k].Known || shown[k].Deleted }) {
+	isShown := func(k temporary.Key) bool { return shown[k].Known && !shown[k].Deleted }
+	for _, ofResource := range lists.GroupBy(keys, temporary.Key.Resource) {
+		if !lists.All(ofResource, isShown) {
 			continue
 		}
 		configs := map[string]state.ConfigValue{}
-		for _, key := range keys {
+		for _, key := range ofResource {
 			configs[key.Name] = shown[key].Effective
 		}
-		if id, ofBroker := keys[0].Broker(); ofBroker && live.Broker(id) != nil {
-			live.Broker(id).Config = configs
-		} else if t := live.Topic(keys[0].Of); !ofBroker && t != nil {
+		resource := ofResource[0]
+		if id, isBroker := resource.Broker(); isBroker {
+			if b := live.Broker(id); b != nil {
+				b.Config = configs
+			}
+		} else if t := live.Topic(resource.Of); t != nil {
 			t.Config = configs
 		}
 	}
@@ -176,30 +211,34 @@ func addLogDirs(s *session.Session, plan *plans.Plan, live *state.Snapshot) {
 // countVerified counts the edits of a plan that are not in its remainder.
 func countVerified(plan *plans.Plan, remainder []plans.Unmet) (v Verified) {
 	remains := lists.Set(lists.Map(remainder, func(u plans.Unmet) plans.Key { return u.Key }))
-	var counted *plans.Assignment
+	isDone := func(e plans.Edit, field plans.Field) bool {
+		return !remains[plans.Key{Address: e.Address, Field: field, Item: e.Item}]
+	}
+	// A partition can have one edit for its replicas and one for its leader. It counts once, if both are done.
+	donePartitions := map[*plans.Assignment]bool{}
 	for e := range plan.Edits() {
-		has := func(field plans.Field) bool {
-			return remains[plans.Key{Address: e.Address, Field: field, Item: e.Item}]
+		if remains[e.Key] {
+			continue
 		}
 		switch {
-		case remains[e.Key]:
 		case e.Assignment != nil:
-			if e.Assignment != counted && !has(plans.FieldReplicas) && !has(plans.FieldLeaders) {
-				v.Partitions++
+			if isDone(e, plans.FieldReplicas) && isDone(e, plans.FieldLeaders) {
+				donePartitions[e.Assignment] = true
 			}
-			counted = e.Assignment
 		case e.Field == plans.FieldExists:
 			v.Topics++
 		case e.ACL != nil:
 			v.ACLs++
 		case e.LogDirMove != nil:
 			v.LogDirMoves++
-		case e.Change == nil || e.Config != nil:
+		case e.Config != nil, e.Broker != nil, e.Value != nil:
 			v.Settings++
-		case e.Change.Hosted && e.Field == plans.FieldPartitions:
+		case e.Field == plans.FieldPartitions && e.Change.Hosted:
+			// New partitions usually count by their assignments, but the change of a hosted topic has none.
 			v.Settings++
 		}
 	}
+	v.Partitions = len(donePartitions)
 	return v
 }
 

@@ -94,7 +94,8 @@ func disagreeOnValues(s *session.Session, changes []*plans.ValueChange) bool {
 func answersDiffer[T any](s *session.Session, read func(state.BrokerID) (T, bool), same func(a, b T) bool) bool {
 	var first *T
 	for _, id := range s.View.LiveBrokers() {
-		switch answer, ok := read(id); {
+		answer, ok := read(id)
+		switch {
 		case !ok:
 		case first == nil:
 			first = &answer

@@ -40,7 +40,8 @@ func (l *loader) readAbsentPrincipals() (absent []AbsentPrincipal) {
 		b := l.openInstance(in)
 		p := AbsentPrincipal{Name: in.name, Source: sourceOf(in.syntax.DefRange)}
 		read(b, "allow_cluster_lockout", &p.AllowClusterLockout, asBool)
-		switch earlier, isRepeated := first[in.name]; {
+		earlier, isRepeated := first[in.name]
+		switch {
 		case in.nameUnknown:
 		case !isName(in.name, principalName) || strings.HasSuffix(in.name, ":*"):
 			b.fail("invalid_name", "Invalid name for absent_principal "+phrase.Quote(in.name),

@@ -49,7 +49,8 @@ func (l *loader) chooseCluster() bool {
 		name = earlier.Label
 	}
 	needsNoName := len(blocks) <= 1 && name == ""
-	switch i := slices.Index(l.clusters, name); {
+	i := slices.Index(l.clusters, name)
+	switch {
 	case needsNoName && len(blocks) == 0:
 		return true
 	case needsNoName:

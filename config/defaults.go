@@ -156,8 +156,13 @@ func inheritedBy(topic string, defaults Topic) Topic {
 
 // appliesToUndeclared reports whether undeclared topics inherit an attribute from named defaults.
 func appliesToUndeclared(path string) bool {
-	isPlacement := strings.HasPrefix(path, "replicas.") || strings.HasPrefix(path, "leaders.")
-	return (isPlacement && path != "replicas.pin") || path == "replication_factor" || path == "config."+state.MinISRConfig
+	switch path {
+	case "replication_factor", "config." + state.MinISRConfig:
+		return true
+	case "replicas.pin":
+		return false
+	}
+	return strings.HasPrefix(path, "replicas.") || strings.HasPrefix(path, "leaders.")
 }
 
 // matchesUndeclared reports whether the pattern applies to an undeclared topic. A topic whose name begins with

@@ -96,7 +96,8 @@ func readLayers(b *block) *layer {
 	merged.Settings = overlay(merged.Settings, top)
 	maps.DeleteFunc(merged.stated, func(path string, _ diag.Source) bool { return top.hides(path) })
 	maps.Copy(merged.stated, top.stated)
-	merged.invalid = append(slices.DeleteFunc(merged.invalid, top.hides), top.invalid...)
+	merged.invalid = slices.DeleteFunc(merged.invalid, top.hides)
+	merged.invalid = append(merged.invalid, top.invalid...)
 	merged.clearsConfig = merged.clearsConfig || top.clearsConfig
 	merged.broken = merged.broken || top.broken
 	return merged

@@ -7,6 +7,8 @@ import (
 	"github.com/hashicorp/hcl/v2"
 	"github.com/hashicorp/hcl/v2/hclsyntax"
 	"github.com/zclconf/go-cty/cty"
+
+	"ballast/internal/lists"
 )
 
 // This file finds the values that the condition of a policy reads. If a topic already fails the policy, a
@@ -29,7 +31,7 @@ func (p *Policy) ReadsTheSame(a, b PolicyInput) bool {
 		return false
 	}
 	first, second := &hcl.EvalContext{Variables: a.variables()}, &hcl.EvalContext{Variables: b.variables()}
-	return !slices.ContainsFunc(p.reads, func(r policyRead) bool { return !r.valueIn(first).RawEquals(r.valueIn(second)) })
+	return lists.All(p.reads, func(r policyRead) bool { return r.valueIn(first).RawEquals(r.valueIn(second)) })
 }
 
 // valueIn returns the value that the reference reads. If the map lacks the key, it returns cty.DynamicVal.
@@ -67,7 +69,8 @@ func (l *loader) readsOf(condition hclsyntax.Expression) []policyRead {
 			whole = call.Args[0]
 		}
 		r, isRead := reads[whole.Range()]
-		switch word, isConstant := l.plainText(part); {
+		word, isConstant := l.plainText(part)
+		switch {
 		case !isRead, !isConstant:
 		case isKey, asksForKey:
 			path := append(slices.Clip(r.path), hcl.TraverseIndex{Key: cty.StringVal(word)})

@@ -139,10 +139,11 @@ func (l *loader) readPrincipals(team *Team) (principals []Principal) {
 // checkPrincipal reports an invalid principal name, and a principal that a team is not allowed to declare.
 func checkPrincipal(b *block, p *Principal, label hcl.Range) {
 	hasActivity := slices.ContainsFunc(Activities, func(a Activity) bool { return b.attribute(a.Attribute) != nil })
-	switch {
 	// Kafka accepts any name, and so do allow and deny blocks. In a block with attributes such as
 	// "writes", an unusual name is more likely a mistake.
-	case !strings.Contains(p.Name, ":") || (hasActivity && !isName(p.Name, principalName)):
+	isLikelyMistake := hasActivity && !isName(p.Name, principalName)
+	switch {
+	case !strings.Contains(p.Name, ":"), isLikelyMistake:
 		b.fail("invalid_name", "Invalid principal "+phrase.Quote(p.Name),
 			`Write it as TYPE:NAME, such as "User:app". The only wildcard is "User:*".`, label)
 	case p.Folder != "" && p.AllowClusterLockout:

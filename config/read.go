@@ -228,7 +228,8 @@ func (l *loader) withHint(d diag.Diagnostic, path string) diag.Diagnostic {
 	hasConfig := schema.HasName(path, "config")
 	key := topicconfig.SuggestKey(name)
 	parent, isOn := strings.CutSuffix(path, ".on")
-	switch hint := habits.Hint(habits.Name, name); {
+	hint := habits.Hint(habits.Name, name)
+	switch {
 	case strings.HasPrefix(path, "defaults") && schema.HasName("topic", name) && !schema.HasName("defaults", name):
 		d.Detail = fmt.Sprintf("Only topic blocks can set %s.", name)
 	case isOn && schema.HasName(parent, name) && !schema.HasName(path, name):

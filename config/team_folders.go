@@ -192,7 +192,8 @@ func (l *loader) checkOwner(d *Desired, team *Team, t *declaration) bool {
 	}
 	detail := fmt.Sprintf("Files in %s can declare only %s (%s).",
 		team.Folder(), strings.Join(team.Topics, ", "), team.Source.Place())
-	switch owner := d.TeamOf(t.name); {
+	owner := d.TeamOf(t.name)
+	switch {
 	case owner != "":
 		detail += fmt.Sprintf(" Move the block to the folder of team %s.", phrase.Quote(owner))
 	case slices.Contains(team.journals, t.name):

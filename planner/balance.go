@@ -60,7 +60,7 @@ func isMeasured(p *state.Partition, list ...placement.Measure) bool {
 		placement.ReplicaCount: true,
 		placement.LeaderCount:  true,
 	}
-	return !slices.ContainsFunc(list, func(m placement.Measure) bool { return !known[m] })
+	return lists.All(list, func(m placement.Measure) bool { return known[m] })
 }
 
 // balanceGoal returns what the balance block asks of placement, or nil without such a block. It leaves out a

@@ -146,7 +146,8 @@ func explainPartition(c *clusterModel, topics []*topicModel, t *topicModel, part
 				continue
 			}
 			a := alternativeOn(c, t, e, id, other)
-			switch spared := sparedBy(c, t, partition, id); {
+			spared := sparedBy(c, t, partition, id)
+			switch {
 			case !a.needsNoExtraCopy():
 			case spared != nil && spared.Broker == other.index:
 				a.Verdict += fmt.Sprintf("its disk would be %.0f %% full", 100*spared.UsedWithCopy)

@@ -48,7 +48,7 @@ func (r *diagnostics) addFindings(d *config.Desired, found []findings.Finding) {
 func riskCodesOf(found []diag.Diagnostic) (all []string, byTopic map[string][]string) {
 	byTopic = map[string][]string{}
 	for _, d := range found {
-		if d.Kind() != 0 {
+		if d.IsFinding() {
 			all = append(all, d.Codes()...)
 			for _, topic := range d.Topics() {
 				byTopic[topic] = lists.SortedUnique(append(byTopic[topic], d.Codes()...))

@@ -43,7 +43,8 @@ func needsNewLeader(topo *topology, t *topicModel, live *state.Partition, p *pla
 	if !t.planned() || p.Frozen {
 		return preferred.demoted && p.Replicas[0] != preferred.index
 	}
-	return preferred.replacesFailed(live) || (!preferred.Alive && (preferred.drains || preferred.demoted))
+	willNotLeadAgain := !preferred.Alive && (preferred.drains || preferred.demoted)
+	return preferred.replacesFailed(live) || willNotLeadAgain
 }
 
 // hasFixedOrder reports whether a pin or a vendor's placement constraint decides the order of a partition's list.

@@ -69,7 +69,9 @@ func brokenBound(topo *topology, bounds []placement.Bound, list []state.BrokerID
 	}
 	held := topo.countByDomain(topo.indexes(list))
 	for d := range topo.namedDomains {
-		if b, n := bounds[d.index], held[d.index]; n > b.Max || (n < b.Min && len(list) >= rf) {
+		bound, count := bounds[d.index], held[d.index]
+		hasTooFew := count < bound.Min && len(list) >= rf
+		if count > bound.Max || hasTooFew {
 			return d, true
 		}
 	}

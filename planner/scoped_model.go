@@ -68,8 +68,9 @@ func excludeFromScope(c *clusterModel, t *topicModel) {
 		isOnBroker := func(p state.Partition) bool { return slices.Contains(p.Replicas, b.ID) }
 		return c.scope.Has(plans.BrokerAddress(b.ID)) && slices.ContainsFunc(t.livePartitions(), isOnBroker)
 	})
+	canBeMoved := onChangedBroker || c.config.Balance != nil
 	switch {
-	case t.live == nil || (!onChangedBroker && c.config.Balance == nil):
+	case t.live == nil, !canBeMoved:
 		t.role = roleUnmanaged
 		t.want = nil
 	case t.role == roleAbsent:

@@ -65,7 +65,8 @@ func missingTargetForMinISR(c *clusterModel, t *topicModel, factor, minISR int) 
 	if t.keys == nil || c.scope.ByKeys || block == nil {
 		return ""
 	}
-	switch declared, err := strconv.Atoi(block.Config[state.MinISRConfig]); {
+	declared, err := strconv.Atoi(block.Config[state.MinISRConfig])
+	switch {
 	case len(t.keys.factor) == 0 && block.ReplicationFactor >= minISR:
 		return plans.TopicKey(t.name, plans.FieldReplicationFactor, "").Target()
 	case err == nil && declared <= factor:

@@ -76,7 +76,8 @@ func (d *diskPlan) leaveOutBlocked(c *clusterModel, topics []*topicModel) (again
 		}
 	}
 	for _, m := range d.blocked {
-		switch t, id := m.topic, m.assignment.Partition; {
+		t, id := m.topic, m.assignment.Partition
+		switch {
 		case t.balanced[id].Copies > 0:
 			t.unbalanced = append(t.unbalanced, id)
 			again = true

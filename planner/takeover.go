@@ -42,7 +42,8 @@ func demotionOf(c *clusterModel, t *topicModel, p *state.Partition, after []stat
 func interimOrder(topo *topology, p *state.Partition, after []state.BrokerID) []state.BrokerID {
 	before := p.Target()
 	for _, id := range slices.Concat(after[:1], []state.BrokerID{p.Leader}, after, before) {
-		switch b := topo.broker(id); {
+		b := topo.broker(id)
+		switch {
 		case !slices.Contains(before, id) || !b.isAllowedToLead() || b.ReplicaState(p) != state.InSync:
 		case id == after[0] && state.SameSet(before, after):
 			return after

@@ -224,10 +224,15 @@ func (t *topicModel) factor() int {
 // newFactor returns the replication factor of new partitions. If none is declared, it is
 // that of partition 0, as Kafka demands.
 func (t *topicModel) newFactor() int {
-	if t.want == nil || (t.want.ReplicationFactor > 0 && t.changesFactor(0)) || len(t.livePartitions()) == 0 {
+	if t.want == nil {
 		return t.factor()
 	}
-	if pin, ok := t.want.Replicas.Pin[0]; ok && (t.keys == nil || t.choosesBrokers(0)) {
+	getsDeclaredFactor := t.want.ReplicationFactor > 0 && t.changesFactor(0)
+	if getsDeclaredFactor || len(t.livePartitions()) == 0 {
+		return t.factor()
+	}
+	pin, isPinned := t.want.Replicas.Pin[0]
+	if isPinned && (t.keys == nil || t.choosesBrokers(0)) {
 		return len(pin)
 	}
 	return len(t.live.Partitions[0].Target())

@@ -157,7 +157,8 @@ func isMisplaced(c *clusterModel, t *topicModel, p *state.Partition) bool {
 	}
 	mustBeLeft := func(b *brokerModel) bool { return b.drains || b.evicts(p) }
 	isForbidden := func(b *brokerModel) bool { return !b.hasUnknownRack() && !c.allows(t.want, b) }
-	switch pin := t.want.Replicas.Pin[p.ID]; {
+	pin := t.want.Replicas.Pin[p.ID]
+	switch {
 	case pin != nil:
 		return !state.SameSet(after, pin)
 	case anyBroker(mustBeLeft), judgeFactor(c, t, p).state != "":

@@ -164,7 +164,8 @@ func (f *DiskForecast) subtractLive(p *Partition) {
 // MovesUnknownSizes on the other disks that gain or lose a replica.
 func (f *DiskForecast) markUnknownSize(live, planned *Partition) {
 	for _, id := range slices.Concat(live.Replicas, planned.Replicas) {
-		switch d, has := f.Broker(id), slices.Contains(live.Replicas, id); {
+		d, has := f.Broker(id), slices.Contains(live.Replicas, id)
+		switch {
 		case d == nil:
 		case d.isDeclared && has:
 			f.brokers.Set(id, nil)
@@ -214,7 +215,8 @@ func (d *Disk) growthAfter(after time.Duration, counts func(ramp) bool) int64 {
 	for i := range d.topics {
 		cycle := 0.0
 		for _, g := range d.topics[i].replicas {
-			switch r, _ := g.at(after); {
+			r, _ := g.at(after)
+			switch {
 			case !counts(r):
 			case g.isCyclic:
 				cycle += r.after(after)

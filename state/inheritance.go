@@ -1,10 +1,11 @@
 package state
 
 import (
-	"slices"
 	"strconv"
 	"sync"
 	"time"
+
+	"ballast/internal/lists"
 )
 
 // Inheritance finds the config values that topics get from the brokers. A snapshot has only
@@ -83,7 +84,9 @@ func (in *Inheritance) find(key string) *ConfigValue {
 		// A hosted cluster can force an override on a topic (see ConfigValue.Fixed). New topics
 		// probably get the same value, but that is not certain. So it is not used for retention
 		// keys, which decide whether records are deleted.
-		if v, ok := in.snapshot.Topics[i].Config[key]; ok && v.Source != SourceTopic && (!v.Fixed || !IsRetentionKey(key)) {
+		v, isShown := in.snapshot.Topics[i].Config[key]
+		isForcedRetention := v.Fixed && IsRetentionKey(key)
+		if isShown && v.Source != SourceTopic && !isForcedRetention {
 			seen = append(seen, v)
 			if len(ofBrokers) > 0 {
 				break // More topics would only repeat what the brokers show.
@@ -113,14 +116,14 @@ func (in *Inheritance) findBrokerValues(key string) (values []ConfigValue) {
 			values = append(values, b.TopicDefault(key))
 		}
 	}
-	if !slices.ContainsFunc(values, func(v ConfigValue) bool { return v.Source != "" }) {
+	if lists.All(values, func(v ConfigValue) bool { return v.Source == "" }) {
 		return nil
 	}
 	return values
 }
 
 func allHave(values []ConfigValue, value string) bool {
-	return !slices.ContainsFunc(values, func(v ConfigValue) bool { return v.Value != value || v.Source == "" })
+	return lists.All(values, func(v ConfigValue) bool { return v.Value == value && v.Source != "" })
 }
 
 // retentionUnits are the broker configs that apply if log.retention.ms is not set, in this order

@@ -255,7 +255,8 @@ func (l dayLog) partialWrites() writes {
 // idleWrites returns the writes of a log that has no record of the last day. The result is usually
 // zero records, with the period for which the log is known to have been idle.
 func (l dayLog) idleWrites() writes {
-	switch retention := l.topic.shownRetention().Local.Seconds; {
+	retention := l.topic.shownRetention().Local.Seconds
+	switch {
 	case l.Earliest < l.Latest && l.topic.Compacted():
 		return l.compactedWrites()
 	case l.Earliest < l.Latest:

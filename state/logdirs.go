@@ -158,7 +158,8 @@ func (b *Broker) LogDirOf(p *Partition) string {
 // broker has not reported the size of its out-of-sync replica.
 func (p *Partition) LeftToCopy(broker BrokerID) int64 {
 	_, reported := p.Copied[broker]
-	if (!reported && !slices.Contains(p.Adding, broker)) || slices.Contains(p.ISR, broker) {
+	isProgressKnown := reported || slices.Contains(p.Adding, broker)
+	if !isProgressKnown || slices.Contains(p.ISR, broker) {
 		return 0
 	}
 	return max(0, p.Size.Bytes-p.Copied[broker])

@@ -8,6 +8,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"ballast/internal/lists"
 )
 
 // BrokerID is a Kafka node id. Ids may be 0 and need not be consecutive.
@@ -398,7 +400,7 @@ func Union(list []BrokerID, more ...BrokerID) []BrokerID {
 
 // SameSet reports whether two lists without duplicates hold the same brokers.
 func SameSet(a, b []BrokerID) bool {
-	return len(a) == len(b) && !slices.ContainsFunc(a, func(x BrokerID) bool { return !slices.Contains(b, x) })
+	return len(a) == len(b) && lists.All(a, func(x BrokerID) bool { return slices.Contains(b, x) })
 }
 
 // TopicID converts a topic id from Kafka's protocol to the form of Topic.ID. Brokers before Kafka

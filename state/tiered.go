@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"ballast/internal/lists"
 )
 
 // SkipTieredConfig is the broker config with which a new replica starts after the last offset in
@@ -19,7 +21,7 @@ func isTrue(v ConfigValue) bool { return strings.EqualFold(strings.TrimSpace(v.V
 // SkipsTiered reports whether all live brokers are known to have SkipTieredConfig turned on. If
 // only some brokers have it, ballast assumes that every new replica copies the whole local log.
 func (s *Snapshot) SkipsTiered() bool {
-	return !slices.ContainsFunc(s.Brokers, func(b Broker) bool { return b.Alive && !b.skipsTiered() })
+	return lists.All(s.Brokers, func(b Broker) bool { return !b.Alive || b.skipsTiered() })
 }
 
 // BytesBefore estimates the bytes of a log before an offset. Kafka does not report them, so the
@@ -75,11 +77,17 @@ func (t *Topic) Lag(p *Partition, committed int64) int64 {
 // RemoteRecords returns how many records of the topic are only in tiered storage, or false if that is unknown.
 func (t *Topic) RemoteRecords() (records int64, known bool) {
 	if !t.Tiered() {
-		return 0, t.Config != nil && !t.RemoteLogDir
+		// The topic can still have remote records if its config is unread, or if brokers report remote data of it.
+		isOnlyLocal := t.Config != nil && !t.RemoteLogDir
+		return 0, isOnlyLocal
 	}
 	for i := range t.Partitions {
 		p := &t.Partitions[i]
-		if p.Offsets == nil || (p.Offsets.Start == nil && p.Offsets.Earliest > 0) {
+		if p.Offsets == nil {
+			return 0, false
+		}
+		isStartUnknown := p.Offsets.Start == nil && p.Offsets.Earliest > 0
+		if isStartUnknown {
 			return 0, false
 		}
 		records += p.Offsets.Earliest - t.StartOf(p)
@@ -104,13 +112,16 @@ func (t *Topic) RemoteSize() Size {
 // WholeSize estimates the size of a partition including its records in tiered storage, as RemoteSize does.
 func (t *Topic) WholeSize(p *Partition) Size {
 	switch {
-	case !t.Tiered() || (p.Offsets != nil && t.StartOf(p) == p.Offsets.Earliest):
+	case !t.Tiered():
 		return p.Size
 	case p.Offsets == nil:
 		return Size{}
+	case t.StartOf(p) == p.Offsets.Earliest: // All records are still on the disks.
+		return p.Size
 	}
 	recordSize := LogReading{Offsets: p.Offsets.Offsets, Size: p.Size}.meanRecordSize()
-	return Size{Bytes: wholeBytes(float64(t.Lag(p, 0)) * recordSize), Known: recordSize > 0}
+	records := t.Lag(p, 0) // All records come after offset 0.
+	return Size{Bytes: wholeBytes(float64(records) * recordSize), Known: recordSize > 0}
 }
 
 // RegrownSizes returns the local size that each partition of a tiered topic has once its leader holds the whole local

@@ -84,7 +84,8 @@ func CauseOf(err error) Cause {
 	isAny := func(kinds ...error) bool {
 		return slices.ContainsFunc(kinds, func(kind error) bool { return errors.Is(err, kind) })
 	}
-	switch noAnswer, ok := errors.AsType[*NoAnswerError](err); {
+	noAnswer, ok := errors.AsType[*NoAnswerError](err)
+	switch {
 	case err == nil:
 		return ""
 	case ok:
@@ -238,7 +239,8 @@ func NewUnread(what Part, name string, err error) Unread {
 		u.Reason, u.Address = noAnswer.Error(), noAnswer.Address
 	}
 	refusal, isRefusal := errors.AsType[*Error](err)
-	switch right, isMissing := u.MissingRight(); {
+	right, isMissing := u.MissingRight()
+	switch {
 	case isRefusal && isMissing: // The broker's message is left out, since it can be a dump of the request.
 		u.Reason = fmt.Sprintf("%s: needs %s on the %s", refusal.Name, right.Operation, right.kind())
 	case isRefusal && u.Cause == CauseDown && refusal.Message != "":

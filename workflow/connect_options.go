@@ -120,7 +120,8 @@ func findRegion(o *kafka.Options, block config.Cluster) error {
 // they come from a properties file, they can include bootstrap addresses.
 func securityOptions(f ConnectFlags, block config.Cluster) (o kafka.Options, err error) {
 	var at diag.Source
-	switch file := f.CommandConfig; {
+	file := f.CommandConfig
+	switch {
 	case file != "":
 		o, err = credentials.ReadProperties("-command-config", file)
 	case block.PropertiesFile != "":

@@ -162,8 +162,10 @@ func (ws *workspace) loadForImport(update bool) (isNew bool, err error) {
 	}
 	ws.setLoaded(config.Empty())
 	labels := config.ClusterNames(dir)
+	isDeclared := slices.Contains(labels, name)
+	omitsLabel := name == "" && len(labels) > 0
 	switch {
-	case update || slices.Contains(labels, name) || (name == "" && len(labels) > 0):
+	case update, isDeclared, omitsLabel:
 		return false, ws.loadValid()
 	case len(labels) > 0 && !hasSource:
 		return false, diag.Fail("Unknown cluster "+strconv.Quote(name), "%sTo add this cluster, pass its address: %s",

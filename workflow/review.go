@@ -166,8 +166,12 @@ func (r *review) checkClusterID(baseCommit string) {
 	if own.ID == "" {
 		return
 	}
-	if snap != nil && (snap.ClusterID == own.ID || snap.ClusterID == "" || head.IsOtherCluster(snap.ClusterName)) {
-		return // The snapshot fits, or checkLabel refuses it.
+	snapshotFits := snap != nil && (snap.ClusterID == own.ID || snap.ClusterID == "")
+	if snapshotFits {
+		return
+	}
+	if snap != nil && head.IsOtherCluster(snap.ClusterName) {
+		return // checkLabel refuses the snapshot.
 	}
 	isBaseReadable := base.Desired != nil
 	replacesCluster := isBaseReadable && base.IsEmpty() && slices.Contains(base.Clusters, own.Label)

@@ -53,7 +53,8 @@ func attributeErrors(ctx context.Context, seen observation, d *config.Desired, p
 	}
 	s := &teamFilter{seen: seen, desired: d, objections: errorsOf}
 	if s.separate(ctx, p) != nil {
-		p.Diagnostics = slices.Concat(s.errors, slices.DeleteFunc(p.Diagnostics, diag.IsError))
+		warnings := slices.DeleteFunc(p.Diagnostics, diag.IsError)
+		p.Diagnostics = slices.Concat(s.errors, warnings)
 	}
 }
 

@@ -146,11 +146,12 @@ type cursorChange struct {
 // applyTo returns the cursor that results from applying c to the given cursor.
 func (c *cursorChange) applyTo(before Cursor) Cursor {
 	removed := lists.Set(c.Closed)
-	for _, key := range c.To.Open {
-		removed[key.Key] = true
+	for _, open := range c.To.Open {
+		removed[open.Key] = true
 	}
 	after := c.To
-	after.Open = append(lists.Filter(before.Open, func(k OpenChange) bool { return !removed[k.Key] }), c.To.Open...)
+	after.Open = lists.Filter(before.Open, func(k OpenChange) bool { return !removed[k.Key] })
+	after.Open = append(after.Open, c.To.Open...)
 	slices.SortFunc(after.Open, func(a, b OpenChange) int { return a.Compare(b.Key) })
 	return after
 }
@@ -205,18 +206,18 @@ func (j *Journal) SaveCursor(ctx context.Context, name string, c Cursor, now tim
 // unknown fields of the old cursor and of its open changes.
 func changeBetween(before, after Cursor) *cursorChange {
 	left := map[plans.Key]OpenChange{}
-	for _, key := range before.Open {
-		left[key.Key] = key
+	for _, open := range before.Open {
+		left[open.Key] = open
 	}
 	change := &cursorChange{To: after}
 	change.To.Open = nil
 	change.To.Unknown = before.Unknown
-	for _, key := range after.Open {
-		key.Unknown = left[key.Key].Unknown
-		if !reflect.DeepEqual(key, left[key.Key]) {
-			change.To.Open = append(change.To.Open, key)
+	for _, open := range after.Open {
+		open.Unknown = left[open.Key].Unknown
+		if !reflect.DeepEqual(open, left[open.Key]) {
+			change.To.Open = append(change.To.Open, open)
 		}
-		delete(left, key.Key)
+		delete(left, open.Key)
 	}
 	change.Closed = slices.SortedFunc(maps.Keys(left), plans.Key.Compare)
 	before.Open = nil
@@ -243,15 +244,15 @@ func (s *State) addCursors(r Record) {
 		if len(sent)+len(succeeded) == 0 {
 			continue
 		}
-		open := make([]OpenChange, 0, len(c.Open))
-		for _, key := range c.Open {
-			key.countCopies(sent)
-			key.noteSent(sent, succeeded, r.At)
-			if closed := key.advance(succeeded); !closed {
-				open = append(open, key)
+		stillOpen := make([]OpenChange, 0, len(c.Open))
+		for _, open := range c.Open {
+			open.countCopies(sent)
+			open.noteSent(sent, succeeded, r.At)
+			if closed := open.advance(succeeded); !closed {
+				stillOpen = append(stillOpen, open)
 			}
 		}
-		c.Open = open
+		c.Open = stillOpen
 		s.cursors[name] = c
 	}
 }
@@ -261,14 +262,17 @@ func (s *State) addCursors(r Record) {
 // if not. A request without an answer is not over, and an accepted move is over only when it has ended.
 func (s *State) requestsIn(r Record) (sent, succeeded map[Request]bool) {
 	sent, succeeded = map[Request]bool{}, map[Request]bool{}
-	switch w := s.Last.Write; {
+	w := s.Last.Write
+	switch {
 	case r.Write != nil:
 		for _, item := range r.Write.Items {
 			sent[Request{r.Write.Op, item}] = true
 		}
 	case r.Answer != nil && w != nil:
 		for i, item := range w.Items {
-			if outcome := r.Answer.of(i); outcome == Refused || (outcome == Accepted && w.Op != opReassign) {
+			outcome := r.Answer.of(i)
+			isDone := outcome == Accepted && w.Op != opReassign
+			if isDone || outcome == Refused {
 				succeeded[Request{w.Op, item}] = outcome == Accepted
 			}
 		}

@@ -302,7 +302,8 @@ func (j *Journal) append(ctx context.Context, r Record) error {
 	// Computing a checkpoint takes time, so it is only tried if the log has grown enough, or after a
 	// record that can make the state smaller. A checkpoint must not separate a write from its answer.
 	canShrink := r.Kind == KindBegin || r.Kind == KindEnd || r.Kind == KindCursor
-	if r.Kind == KindWrite || j.records.bytes < minSaving || (j.records.bytes < j.limit && !canShrink) {
+	isWorthTrying := j.records.bytes >= minSaving && (j.records.bytes >= j.limit || canShrink)
+	if r.Kind == KindWrite || !isWorthTrying {
 		return nil
 	}
 	return j.checkpoint(ctx, false)

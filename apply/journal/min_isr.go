@@ -23,7 +23,8 @@ func (j *Journal) limitRestores(ctx context.Context, settings map[temporary.Key]
 		if j.declaredMinISR == nil || !s.IsMinISR() || s.Prior == nil {
 			continue
 		}
-		switch limit, declared := j.declaredMinISR(ctx, s.Of); {
+		limit, declared := j.declaredMinISR(ctx, s.Of)
+		switch {
 		case !declared || number(*s.Prior) <= number(limit.Value):
 		case limit.Source == state.SourceTopic:
 			s.Prior = &limit.Value

@@ -165,7 +165,8 @@ func (s Setting) with(want, suffix string, shown *string) Setting {
 	}
 	isShown := s.IsOurs(shown)
 	isCovered := func(value string) bool { return value == want || s.hasSuffix(value) }
-	ours := append(slices.DeleteFunc(slices.Clone(s.Ours), isCovered), want)
+	ours := slices.DeleteFunc(slices.Clone(s.Ours), isCovered)
+	ours = append(ours, want)
 	s.Ours = ours[max(len(ours)-keptValues, 0):]
 	if isShown && !s.IsOurs(shown) {
 		s.Ours[0] = *shown
@@ -200,7 +201,9 @@ func Release(record Setting, seen Observed, inherited int) Action {
 		return Yield
 	case !seen.Known:
 		return Wait
-	case seen.Deleted || (asBefore && record.Restored):
+	case seen.Deleted:
+		return Forget
+	case asBefore && record.Restored:
 		return Forget
 	case asBefore:
 		// Write the earlier value anyway. The broker may lag, and ballast's value may still arrive there.

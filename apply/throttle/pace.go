@@ -42,7 +42,7 @@ type Pace struct {
 	AtLowestRate []state.BrokerID `json:"lowest_rate_brokers,omitempty"`
 }
 
-// String returns words such as "42 MB/s, write delay 31ms, limited by the throttle".
+// String returns words such as "42 MB/s, write delay 31 ms, limited by the throttle".
 func (p Pace) String() string {
 	parts := []string{phrase.Bytes(int64(p.Rate)) + "/s", p.Delay(), p.Reason()}
 	return strings.Join(slices.DeleteFunc(parts, func(part string) bool { return part == "" }), ", ")
@@ -78,9 +78,11 @@ func (r *Rates) Limit(now time.Time) (limit Limit, slowed []state.BrokerID) {
 	const delivered = 0.7 // Kafka delivers about three quarters of a throttle or more
 	for id, b := range r.brokers {
 		throughput, _ := r.throughput(id, quotaWindow)
+		staysCut := now.Sub(b.cutAt) < relapseTime && !b.isRising
+		sparesProducers := !b.isCalm() || staysCut
 		switch {
-		case b.used() == 0:
-		case r.isGated(b) && (!b.isCalm() || (now.Sub(b.cutAt) < relapseTime && !b.isRising)):
+		case b.used() == 0: // It copies nothing.
+		case r.isGated(b) && sparesProducers:
 			slowed = append(slowed, id)
 		case r.isGated(b) && b.isRising:
 			limit = BySlowStart

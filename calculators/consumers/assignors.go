@@ -120,7 +120,7 @@ func (g *indexedGroup) sticky() []int {
 // too.
 func (g *indexedGroup) sameSubscriptions() bool {
 	topics := func(m member) []string { return lists.SortedUnique(m.Topics) }
-	return !slices.ContainsFunc(g.members, func(m member) bool { return !slices.Equal(topics(m), topics(g.members[0])) })
+	return lists.All(g.members, func(m member) bool { return slices.Equal(topics(m), topics(g.members[0])) })
 }
 
 // maxRebalances limits how many rebalances in a row are simulated. Two are usual.

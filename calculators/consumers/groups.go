@@ -74,7 +74,8 @@ func matchGroups(globs []string, listed []state.GroupListing) ([]state.GroupList
 		}
 	}
 	for _, glob := range globs {
-		switch found := slices.ContainsFunc(out, func(l state.GroupListing) bool { return wildcard.Match(glob, l.Name) }); {
+		found := slices.ContainsFunc(out, func(l state.GroupListing) bool { return wildcard.Match(glob, l.Name) })
+		switch {
 		case found:
 		case strings.ContainsAny(glob, "*?"):
 			return nil, diag.Fail("No consumer group matches "+strconv.Quote(glob),

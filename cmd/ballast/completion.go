@@ -124,7 +124,8 @@ func candidates(app *cli.App, current string, before []string) []candidate {
 	if flag, _, hasValue := strings.Cut(current, "="); hasValue && strings.HasPrefix(flag, "-") {
 		return flagValues(command, flag, flag+"=", before)
 	}
-	switch hasArgument := len(line) > end+1; {
+	hasArgument := len(line) > end+1
+	switch {
 	case strings.HasPrefix(current, "-"):
 		dashes := "-"
 		if strings.HasPrefix(current, "--") {

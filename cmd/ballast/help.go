@@ -175,7 +175,8 @@ func writeDescription(t *layout.Writer, text string) {
 			width = max(width, strings.Index(item, "\t"))
 		}
 		for _, item := range items[1:] {
-			switch term, explanation, _ := strings.Cut(item, "\t"); {
+			term, explanation, _ := strings.Cut(item, "\t")
+			switch {
 			case explanation == "":
 				t.Verbatim("  %s", term)
 			case width > longestTerm:

@@ -86,6 +86,9 @@ type Diagnostic struct {
 // Kind returns the kind of the diagnostic's Code, or 0 if it is not a finding about a cluster or a change.
 func (d Diagnostic) Kind() Kind { return Lookup(d.Code).Kind }
 
+// IsFinding reports whether the diagnostic is about a cluster or a change, and so has a Kind.
+func (d Diagnostic) IsFinding() bool { return d.Kind() != 0 }
+
 // Codes returns Code, followed by OtherCodes.
 func (d Diagnostic) Codes() []string { return append([]string{d.Code}, d.OtherCodes...) }
 

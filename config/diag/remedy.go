@@ -6,7 +6,6 @@ import (
 	"math"
 	"strings"
 
-	"ballast/internal/lists"
 	"ballast/internal/phrase"
 )
 
@@ -50,7 +49,9 @@ func (r Remedy) Lines(width int) (lines []string) {
 		lines = append(lines, phrase.Wrap(phrase.OneLine(sentence), width)...)
 		toCopy = phrase.Safe(toCopy)
 		if strings.Contains(toCopy, "\n") {
-			lines = append(lines, lists.Map(strings.Split(toCopy, "\n"), func(line string) string { return "  " + line })...)
+			for line := range strings.SplitSeq(toCopy, "\n") {
+				lines = append(lines, "  "+line)
+			}
 		} else if toCopy != "" {
 			lines[len(lines)-1] += " " + toCopy
 		}

@@ -44,7 +44,8 @@ func UsedNames(blocks []*hclsyntax.Block, kinds []string) NameSet {
 	for known := -1; known < len(used); {
 		known = len(used)
 		for _, b := range blocks {
-			if slices.Contains(kinds, b.Type) || (b.Type == "variable" && len(b.Labels) == 1 && used.Has("var", b.Labels[0])) {
+			isUsedVariable := b.Type == "variable" && len(b.Labels) == 1 && used.Has("var", b.Labels[0])
+			if slices.Contains(kinds, b.Type) || isUsedVariable {
 				_ = hclsyntax.VisitAll(b.Body, note)
 			}
 			for name, a := range b.Body.Attributes {

@@ -15,7 +15,8 @@ import (
 func StatedValues(b *hclsyntax.Block) map[string]hclsyntax.Expression {
 	values := map[string]hclsyntax.Expression{}
 	for name, a := range b.Body.Attributes {
-		switch object, isObject := a.Expr.(*hclsyntax.ObjectConsExpr); {
+		object, isObject := a.Expr.(*hclsyntax.ObjectConsExpr)
+		switch {
 		case name == "min_insync_replicas":
 			values["config."+state.MinISRConfig] = a.Expr
 		case name == "config" && isObject:

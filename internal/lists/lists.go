@@ -25,6 +25,16 @@ func Filter[T any](list []T, keep func(T) bool) []T {
 	return out
 }
 
+// All reports whether holds is true for every element. That is the case for an empty list.
+func All[T any](list []T, holds func(T) bool) bool {
+	for _, x := range list {
+		if !holds(x) {
+			return false
+		}
+	}
+	return true
+}
+
 // Set returns the elements of a list as the keys of a map.
 func Set[T comparable](list []T) map[T]bool {
 	out := map[T]bool{}

@@ -209,7 +209,8 @@ func lostPartitions(c *cluster) (found []Finding) {
 func (c *cluster) uncleanElections(lost []state.TopicPartition) (remedies []diag.Remedy) {
 	var now, later []state.TopicPartition
 	for _, tp := range lost {
-		switch p := c.snapshot.Partition(tp); {
+		p := c.snapshot.Partition(tp)
+		switch {
 		case c.live.Partition(tp) == nil || c.live.Partition(tp).InFlight():
 		case slices.ContainsFunc(state.Without(p.Replicas, p.Offline), c.alive.Get):
 			now = append(now, tp)

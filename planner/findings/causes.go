@@ -159,7 +159,8 @@ func joinDownBrokers(c *cluster, found []Finding) []Finding {
 			sentenceIf(!c.config.Cluster.Hosted, "%s", spareBrokerAdvice(c, f.Partitions)))
 		joined = append(joined, f)
 	}
-	return append(joined, slices.DeleteFunc(slices.Clone(found), isDown)...)
+	others := slices.DeleteFunc(slices.Clone(found), isDown)
+	return append(joined, others...)
 }
 
 // failedDomain names a broker's site if the whole site is down, or its rack if the whole rack is. Otherwise it

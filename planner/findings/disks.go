@@ -187,7 +187,8 @@ func basisOf(topics []state.TopicGrowth, period time.Duration) string {
 // spaceAdvice says how a topic can need less space on the brokers.
 func spaceAdvice(c *cluster, topic string) string {
 	t := c.snapshot.Topic(topic)
-	switch r := c.inheritance.RetentionOf(t); {
+	r := c.inheritance.RetentionOf(t)
+	switch {
 	case t.Compacted():
 		return "Slow down its producers, or add disk space."
 	case r.Segment.Bytes > r.Local.Bytes:

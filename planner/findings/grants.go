@@ -140,11 +140,13 @@ func hostAdvice(host string) string {
 	network, _ := netip.ParsePrefix(host) // Kafka 4.4 also accepts a range.
 	address, err := netip.ParseAddr(host)
 	switch {
-	case host == state.Wildcard, network.IsValid(), err == nil && (address.Is4() || address.Zone() != ""):
+	case host == state.Wildcard, network.IsValid():
 		return ""
 	case err != nil:
 		return "Kafka compares it with the IP address of a client, and knows no names or patterns. " +
 			"List the addresses instead."
+	case address.Is4(), address.Zone() != "":
+		return ""
 	}
 	spelling := address.Unmap().String()
 	if !address.Is4In6() {

@@ -73,7 +73,8 @@ func unhealthyPartitions(c *cluster) (found []Finding) {
 		}
 	}
 	for r, rule := range healthRules {
-		if n := len(lists[r]); n > 0 && (rule.code != NotPreferred || !c.config.Cluster.Hosted) {
+		isUpToTheHost := rule.code == NotPreferred && c.config.Cluster.Hosted
+		if n := len(lists[r]); n > 0 && !isUpToTheHost {
 			var remedies []diag.Remedy
 			if rule.code == NotPreferred {
 				rule.advice, remedies = electionAdvice(c.config, c.snapshot, lists[r])

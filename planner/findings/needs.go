@@ -78,7 +78,8 @@ func NeedsOf(d *config.Desired, s *state.Snapshot, p *plans.Plan) Needs {
 	// uses their rates only to find a surge on a disk that is low on space.
 	isLowOnSpace := len(s.BrokersLowOnSpace()) > 0
 	for i := range s.Topics {
-		if t := &s.Topics[i]; forecastsDisks && (isLowOnSpace || !t.Compacted()) {
+		t := &s.Topics[i]
+		if forecastsDisks && (isLowOnSpace || !t.Compacted()) {
 			n.byTopic[t.Name] |= diag.Needs("disk_will_fill")
 		}
 	}

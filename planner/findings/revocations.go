@@ -108,7 +108,7 @@ func lockedOutPrincipal(before, after *state.Authorizer, op state.Operation, res
 		}
 	}
 	hasAll := func(p *state.Authorizer, principal string) bool {
-		return !slices.ContainsFunc(resources, func(r state.Resource) bool { return !p.On(r).Allow(principal, op) })
+		return lists.All(resources, func(r state.Resource) bool { return p.On(r).Allow(principal, op) })
 	}
 	hadRight := func(principal string) bool { return hasAll(before, principal) }
 	candidates := lists.Filter(slices.Sorted(maps.Keys(fit)), hadRight)
@@ -131,7 +131,9 @@ func causeOf(c *cluster, changes []plans.AccessChange, principal string, topic s
 		switch change := &changes[i]; {
 		case change.Grantee == c.config.GranteeOf(state.ACL{Principal: principal, Resource: topic}):
 			return change
-		case change.Principal == principal, change.Principal == state.AnyUser && cause == nil:
+		case change.Principal == principal:
+			cause = change
+		case change.Principal == state.AnyUser && cause == nil: // The principal's own change is the better cause.
 			cause = change
 		}
 	}

@@ -29,7 +29,11 @@ func brokersWithoutSite(c *cluster) (found []Finding) {
 		b := &c.snapshot.Brokers[i]
 		rack := c.rack(b)
 		hasReplicas := func(t state.Topic) bool { return t.HasReplicasOn(b.ID) }
-		if sites.Of(rack) == "" && (b.Alive || (rack != "" && slices.ContainsFunc(c.snapshot.Topics, hasReplicas))) {
+		if sites.Of(rack) != "" {
+			continue
+		}
+		isDownButInUse := !b.Alive && rack != "" && slices.ContainsFunc(c.snapshot.Topics, hasReplicas)
+		if b.Alive || isDownButInUse {
 			byRack[rack] = append(byRack[rack], b.ID)
 		}
 	}

@@ -18,8 +18,10 @@ func SizeWords(t *state.Topic) string { return phrase.Bytes(t.Size().Bytes) + re
 // "" if there is no such data.
 func remoteWords(t *state.Topic) string {
 	amount := "an unknown amount"
-	switch records, isCounted := t.RemoteRecords(); {
-	case !t.HasRemoteData() || (isCounted && records == 0):
+	records, isCounted := t.RemoteRecords()
+	isAllLocal := isCounted && records == 0
+	switch {
+	case !t.HasRemoteData(), isAllLocal:
 		return ""
 	case t.RemoteSize().Known:
 		amount = "about " + phrase.Bytes(t.RemoteSize().Bytes)

@@ -59,7 +59,8 @@ func UnreadForPlan(d *config.Desired, s *state.Snapshot, p *plans.Plan) []Findin
 	for i := range found {
 		found[i].Remedies = []diag.Remedy{plans.HostedAdvice}
 	}
-	return append(found, unreadParts(slices.DeleteFunc(unread, isDeniedMoves))...)
+	others := slices.DeleteFunc(unread, isDeniedMoves)
+	return append(found, unreadParts(others)...)
 }
 
 func unreadParts(list []state.Unread) []Finding {

@@ -44,7 +44,14 @@ type Location struct {
 // IsTight reports whether the broker lacks the space to start all of its copies at once. Call Place first.
 func (b *Broker) IsTight() bool {
 	return slices.ContainsFunc(b.Replicas, func(r *Replica) bool {
-		return r.To == nil || (r.From == nil && !b.fits(r.To.received, r.To, r.To.FreeAtEnd()+r.To.received-r.To.Leaving))
+		if r.To == nil {
+			return true // Place has found no log dir for it.
+		}
+		if r.From != nil {
+			return false // The broker has it already.
+		}
+		freeAtStart := r.To.FreeAtEnd() + r.To.received - r.To.Leaving
+		return !b.fits(r.To.received, r.To, freeAtStart)
 	})
 }
 

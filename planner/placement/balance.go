@@ -48,7 +48,8 @@ func (m *model) balance() (report *BalanceReport, lists []int16) {
 // time to copy. And all shares would change again when those brokers return.
 func (m *model) unavailableBrokers() (awaited []int16) {
 	for b, n := range m.replicas {
-		if m.Brokers[b].Restarts || (n > 0 && (m.isDown(int16(b)) || m.Brokers[b].Refills)) {
+		hasUnavailableReplicas := n > 0 && (m.isDown(int16(b)) || m.Brokers[b].Refills)
+		if m.Brokers[b].Restarts || hasUnavailableReplicas {
 			awaited = append(awaited, int16(b))
 		}
 	}

@@ -75,7 +75,11 @@ func (p *partition) canBecomeLeader(b int16) bool {
 	if !p.allows(b) {
 		return false
 	}
-	return !has(p.OutOfISR, b) || (!has(p.Offline, b) && !p.topic.restarts(b) && !p.hasReplicaInSync())
+	if !has(p.OutOfISR, b) {
+		return true
+	}
+	isAvailable := !has(p.Offline, b) && !p.topic.restarts(b)
+	return isAvailable && !p.hasReplicaInSync()
 }
 
 func (p *partition) hasReplicaInSync() bool {

@@ -215,8 +215,9 @@ func (l *leveler) ignoreSmallDifferences(choices []openChoice) {
 	}
 	shareOf := func(b int16) float64 { return total / l.perShare[b][DiskUse] / shares }
 	var toSlowest float64
+	isSlowest := func(b int16) bool { return l.Brokers[b].Restarts || held[b] < (1-small)*shareOf(b) }
 	for i := range choices {
-		if b := *choices[i].broker; !choices[i].wasOn(b) && (l.Brokers[b].Restarts || held[b] < (1-small)*shareOf(b)) {
+		if b := *choices[i].broker; !choices[i].wasOn(b) && isSlowest(b) {
 			toSlowest += float64(choices[i].bytes())
 		}
 	}
@@ -334,7 +335,10 @@ func (l *leveler) moveToBest(u *openChoice, tries int, round int32) bool {
 	for i := range min(tries, len(targets)) {
 		to := targets[(start+int(round)*tries+i)%len(targets)]
 		skew := l.topicSkewChange(u, to)
-		if skew > leastSkew || (skew == 0 && u.isNew() && l.upsetsCounts(*u.broker, to)) {
+		if skew > leastSkew {
+			continue
+		}
+		if skew == 0 && u.isNew() && l.upsetsCounts(*u.broker, to) {
 			continue
 		}
 		gain := l.gain(*u.broker, to, &u.load) + l.pairGain(u, to)
@@ -359,7 +363,11 @@ func (l *leveler) swapWithBest(choices []openChoice, at, tries int, round int32)
 	for i := range min(tries, len(choices)-1) {
 		other := &choices[(at+1+int(round)*tries+i)%len(choices)]
 		from, to := *u.broker, *other.broker
-		if from == to || (u.topic != other.topic && (l.topicSkewChange(u, to) > 0 || l.topicSkewChange(other, from) > 0)) {
+		if from == to {
+			continue
+		}
+		skewsATopic := u.topic != other.topic && (l.topicSkewChange(u, to) > 0 || l.topicSkewChange(other, from) > 0)
+		if skewsATopic {
 			continue
 		}
 		var moved loads
@@ -393,7 +401,13 @@ func (l *leveler) upsetsCounts(from, to int16) bool {
 		return (l.load[b][ReplicaCount]+added)*l.perShare[b][ReplicaCount] - 1
 	}
 	limit := func(b int16) float64 { return max(fraction, fewReplicas*l.perShare[b][ReplicaCount]) }
-	return excess(to, 1) > excess(from, 0) && (excess(to, 1) > limit(to) || -excess(from, -1) > limit(from))
+	isLessEven := excess(to, 1) > excess(from, 0)
+	if !isLessEven {
+		return false
+	}
+	getsTooMany := excess(to, 1) > limit(to)
+	keepsTooFew := -excess(from, -1) > limit(from)
+	return getsTooMany || keepsTooFew
 }
 
 // countsOf returns the number of a topic's replicas or leaders on each broker. The method put keeps the

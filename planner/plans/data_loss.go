@@ -119,7 +119,8 @@ func (t ConfigTransition) lostToNewPolicy() (loss RecordLoss) {
 	gains := func(policy string) bool {
 		return !t.Before.Has(state.CleanupPolicy, policy) && t.After.MayHave(state.CleanupPolicy, policy)
 	}
-	if _, known := t.After(state.CleanupPolicy); !known && (gains("compact") || gains("delete")) {
+	_, isKnown := t.After(state.CleanupPolicy)
+	if !isKnown && (gains("compact") || gains("delete")) {
 		return RecordLoss{{Rule: LossUnknown}}
 	}
 	if gains("delete") {

@@ -243,6 +243,7 @@ func (e Edit) withConfig(k *ConfigChange) Edit {
 func (a *Assignment) edits(e Edit, yield func(Edit) bool) bool {
 	partition := strconv.Itoa(int(a.Partition))
 	e.Assignment = a
+	// e has the topic as its one cause. That is right unless there are other causes, or several copies to charge.
 	if len(a.Causes) > 0 || a.Copies() > 1 {
 		e.Causes = a.chargedTo(e.Address)
 	}
@@ -258,7 +259,11 @@ func (a *Assignment) edits(e Edit, yield func(Edit) bool) bool {
 			return false
 		}
 	}
-	if len(a.Before) == 0 || (a.LeaderBefore == a.After[0] && !onlyElects) {
+	if len(a.Before) == 0 {
+		return true // A new partition has no leader to change.
+	}
+	keepsLeader := !onlyElects && a.LeaderBefore == a.After[0]
+	if keepsLeader {
 		return true
 	}
 	leader := Absent

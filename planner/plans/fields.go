@@ -96,9 +96,11 @@ func TargetPrefixes() []string {
 	prefixes := []string{string(TeamAddress(""))}
 	for _, info := range Fields {
 		for _, block := range info.Blocks {
-			switch kind := state.ValueKindOf(block); {
+			kind := state.ValueKindOf(block)
+			hasNoName := Address(block) == BalanceAddress || (kind != nil && kind.IsSingle)
+			switch {
 			case Address(block) == ThrottleKey.Address: // The apply block causes no change.
-			case Address(block) == BalanceAddress, kind != nil && kind.IsSingle:
+			case hasNoName:
 				prefixes = append(prefixes, block)
 			default:
 				prefixes = append(prefixes, block+".")
@@ -123,8 +125,10 @@ func SplitTarget(target string) (address, setting string, hasSetting bool) {
 
 // Setting returns the name of the key in a -target, or "" if a target can name only its whole address.
 func (k Key) Setting() string {
-	switch _, isTopic := k.Address.Topic(); {
-	case k.Field == FieldConfig, k.Field == FieldValue && k.Address.Block() == state.BrokerDefaults.Block:
+	_, isTopic := k.Address.Topic()
+	isBrokerDefault := k.Field == FieldValue && k.Address.Block() == state.BrokerDefaults.Block
+	switch {
+	case k.Field == FieldConfig, isBrokerDefault:
 		return k.Item
 	case isTopic && slices.Contains(TopicAttributes, k.Field):
 		return string(k.Field)

@@ -25,15 +25,15 @@ func (p *Plan) AddFindings(found []diag.Diagnostic, ignored config.IgnoredWarnin
 		changes[p.Changes[i].Topic] = &p.Changes[i]
 	}
 	for _, d := range found {
-		isFinding := d.Severity == diag.SeverityWarning && d.Kind() != 0
-		isIgnored := isFinding && ignored.Has(d.Code, d.Topic)
+		isRisk := d.Severity == diag.SeverityWarning && d.IsFinding()
+		isIgnored := isRisk && ignored.Has(d.Code, d.Topic)
 		if isIgnored {
 			p.recordIgnored(d)
 		} else {
 			p.Diagnostics = append(p.Diagnostics, d)
 		}
 		for _, topic := range d.Topics() {
-			if change := changes[topic]; change != nil && isFinding {
+			if change := changes[topic]; change != nil && isRisk {
 				change.addRisks(d, isIgnored)
 			}
 		}
@@ -46,10 +46,11 @@ func (c *Change) addRisks(d diag.Diagnostic, isIgnored bool) {
 	}
 }
 
+// recordIgnored keeps the code of a warning that is turned off, for policies.
 func (p *Plan) recordIgnored(d diag.Diagnostic) {
 	p.IgnoredWarnings = lists.SortedUnique(append(p.IgnoredWarnings, d.Code))
 	if p.InheritedChange(d.Topic) == nil {
-		return
+		return // If the topic has a Change of its own, the Risks there have the code.
 	}
 	if p.IgnoredByTopic == nil {
 		p.IgnoredByTopic = map[string][]string{}

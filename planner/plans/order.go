@@ -262,7 +262,9 @@ func (o *stepBuilder) addReassign(c *Change, moving []*InFlight, configID int) i
 	s := Step{Kind: Reassign, Topic: c.Topic, Throttle: o.settings.BytesPerSecond}
 	s.Moves = make([]Move, 0, len(c.Assignments))
 	for _, f := range moving {
-		if a := c.Assignment(f.Partition); f.Wanted && (a == nil || a.Interim == nil) {
+		a := c.Assignment(f.Partition)
+		hasInterim := a != nil && a.Interim != nil // Then reassignmentOf returns its move.
+		if f.Wanted && !hasInterim {
 			s.Moves = append(s.Moves, Move{Topic: c.Topic, Partition: f.Partition, Before: f.Target, After: f.Target})
 		}
 	}
@@ -299,7 +301,8 @@ func reassignmentOf(topic string, a *Assignment, running *InFlight) (m Move, isN
 		m.Before = a.Interim
 	}
 	isAwaited := a.Interim != nil && running != nil && running.Wanted
-	return m, isAwaited || (len(m.Before) > 0 && !slices.Equal(m.Before, m.After))
+	changesList := len(m.Before) > 0 && !slices.Equal(m.Before, m.After)
+	return m, isAwaited || changesList
 }
 
 func findInFlight(moving []*InFlight, partition int32) *InFlight {

@@ -145,7 +145,8 @@ func (e *Edit) compareAssignment(live *state.Snapshot) Unmet {
 	a := e.Assignment
 	tp := state.TopicPartition{Topic: e.Change.Topic, Partition: a.Partition}
 	ofReplicas := compareReplicas(live, tp, a.After)
-	switch onlyElects := slices.Equal(a.Before, a.After); {
+	onlyElects := slices.Equal(a.Before, a.After)
+	switch {
 	case e.Field == FieldLeaders && ofReplicas.State == "":
 		hasOtherLeader := live.Partition(tp).Leader != a.After[0]
 		return unmetIf(hasOtherLeader, Temporary, "%s is not led by its preferred leader", tp)

@@ -133,8 +133,9 @@ type KeyChange struct {
 // Revokes reports whether the change takes access away: by a removed grant, a new DENY rule, or an absent principal.
 func (k *KeyChange) Revokes() bool {
 	isDeclared := k.After != ""
+	isDenyRule := k.Field == FieldACL && k.Deny
 	switch {
-	case k.Field == FieldAbsent, k.Field == FieldACL && k.Deny:
+	case k.Field == FieldAbsent, isDenyRule:
 		return isDeclared
 	case k.Field == FieldACL:
 		return !isDeclared

@@ -245,7 +245,9 @@ func (w *Window) startAlike(waiting []*Move) (chosen []int) {
 			}
 			m := waiting[i]
 			isUseful := len(m.To) == 0 || slices.ContainsFunc(m.To, needsCopy) || w.isSmall(m)
-			if ((isUseful && !isFull) || (isEmergency && w.getsExtraSlot(m))) && w.fits(m) {
+			getsUsualSlot := isUseful && !isFull
+			getsSlot := getsUsualSlot || (isEmergency && w.getsExtraSlot(m))
+			if getsSlot && w.fits(m) {
 				w.Add(m)
 				open[at] = None
 				chosen = append(chosen, i)

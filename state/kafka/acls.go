@@ -29,7 +29,8 @@ func (c *Client) Access(ctx context.Context) (*state.Access, error) {
 // AddAccess reads all ACLs into s.Access. If they cannot be read, it also lists them in s.Unread.
 // It returns an error only if ctx has ended.
 func (c *Client) AddAccess(ctx context.Context, s *state.Snapshot) error {
-	switch acls, err := describeACLs(ctx, c.readFromAny()); {
+	acls, err := describeACLs(ctx, c.readFromAny())
+	switch {
 	case errors.Is(err, kerr.SecurityDisabled) || errors.Is(err, kerr.UnsupportedVersion):
 		s.Access = &state.Access{}
 	case err != nil:

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"ballast/internal/lists"
 	"ballast/state"
 )
 
@@ -193,7 +194,7 @@ func (c *Client) partitionsAgree(ctx context.Context, topics []string) bool {
 		return false
 	}
 	shown = slices.DeleteFunc(shown, func(s *state.Snapshot) bool { return s == nil })
-	return !slices.ContainsFunc(shown, func(s *state.Snapshot) bool { return firstDifference(shown[0], s, nil) != "" })
+	return lists.All(shown, func(s *state.Snapshot) bool { return firstDifference(shown[0], s, nil) == "" })
 }
 
 // overridesAgree reports whether all brokers that answer show the same config overrides for the

@@ -151,7 +151,8 @@ func findCluster(
 // error does not repeat the address.
 func identifyCluster(ctx context.Context, b *connection.Broker, o Options) (*kmsg.MetadataResponse, error) {
 	resp, err := b.Read(ctx, metadataRequest([]string{}), o.Timeout)
-	switch noAnswer, isNoAnswer := errors.AsType[*state.NoAnswerError](err); {
+	noAnswer, isNoAnswer := errors.AsType[*state.NoAnswerError](err)
+	switch {
 	case errors.Is(err, kerr.UnsupportedVersion):
 		return nil, errors.New("this is the port of a KRaft controller; use a broker's")
 	case errors.Is(err, connection.ErrClosed) && noAnswer.Sent && o.SASL == nil:

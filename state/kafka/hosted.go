@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 
+	"ballast/internal/lists"
 	"ballast/state"
 )
 
@@ -28,7 +29,7 @@ func missingConfigs(s *state.Snapshot) []string {
 	}
 	var missing []string
 	for _, key := range state.OptionalConfigs {
-		if !slices.ContainsFunc(s.Topics, func(t state.Topic) bool { return t.Config[key].Source != "" }) {
+		if lists.All(s.Topics, func(t state.Topic) bool { return t.Config[key].Source == "" }) {
 			missing = append(missing, key)
 		}
 	}

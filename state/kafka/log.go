@@ -158,14 +158,7 @@ func (l *Log) Lock(ctx context.Context, holder []byte) error {
 }
 
 func (l *Log) lockWith(ctx context.Context, c claim) error {
-	seen, err := l.prepareLock(ctx)
-	began := time.Now()
-	for l.awaitsFailover(c, cmp.Or(err, seen.err), time.Since(began)) {
-		if sleep(ctx, time.Second) != nil {
-			break
-		}
-		seen, err = l.prepareLock(ctx)
-	}
+	seen, err := l.prepareLockAcrossFailover(ctx, c)
 	if err != nil {
 		return err
 	}
@@ -181,11 +174,27 @@ func (l *Log) lockWith(ctx context.Context, c claim) error {
 	return nil
 }
 
+// prepareLockAcrossFailover repeats prepareLock while a failover may be the reason why it fails.
+func (l *Log) prepareLockAcrossFailover(ctx context.Context, c claim) (holderReading, error) {
+	seen, topicErr := l.prepareLock(ctx)
+	began := time.Now()
+	for {
+		failure := cmp.Or(topicErr, seen.err)
+		if !l.awaitsFailover(c, failure, time.Since(began)) || sleep(ctx, time.Second) != nil {
+			return seen, topicErr
+		}
+		seen, topicErr = l.prepareLock(ctx)
+	}
+}
+
 // awaitsFailover reports whether to try for the lock again, because the topic's leader or the group's coordinator may
 // have just failed. A caller of Preempt has no other way to stop a run, so it retries even if the failure looks
 // permanent.
 func (l *Log) awaitsFailover(c claim, err error, waited time.Duration) bool {
-	return state.CauseOf(err).IsConnectionFailure() && waited < 2*l.opts.Session && (c.Preempts || !l.isPermanent(err))
+	if !state.CauseOf(err).IsConnectionFailure() || waited >= 2*l.opts.Session {
+		return false
+	}
+	return c.Preempts || !l.isPermanent(err)
 }
 
 // Held asks the group's coordinator whether this Log still holds the lock, and returns an error if
@@ -200,6 +209,7 @@ func (l *Log) Held(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	// A new epoch adds this number to the newest epoch. It must be higher than that one, so the number is at least 1.
 	l.generation = int64(max(generation.ID, 1))
 	if generation.MemberID == l.member {
 		return nil

@@ -135,7 +135,10 @@ func (c *logContents) latest() (last recordID, texts [][]byte) {
 	bySequence := func(a, b messageID) int { return cmp.Compare(a.seq, b.seq) }
 	for _, p := range slices.SortedFunc(maps.Keys(c.messages), bySequence) {
 		previous := recordID{epoch: cmp.Or(c.messages[p].follows, p.epoch), seq: p.seq - 1}
-		if _, isLinked := valid[previous]; p.index != 0 || (p.seq != 1 && !isLinked) {
+		_, followsValid := valid[previous]
+		isInChain := p.seq == 1 || followsValid
+		isFirstPiece := p.index == 0
+		if !isFirstPiece || !isInChain {
 			continue
 		}
 		pieces := c.pieces(p)

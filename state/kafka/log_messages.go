@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"slices"
 	"strconv"
 	"time"
 
@@ -281,5 +280,5 @@ func (l *Log) haveArrived(ctx context.Context, messages []message) (bool, error)
 	if l.contents.isFenced(l.epoch) {
 		return false, fmt.Errorf("another run has written to the journal's topic %q", l.opts.Topic)
 	}
-	return !slices.ContainsFunc(messages, func(m message) bool { return !l.contents.has(m) }), nil
+	return lists.All(messages, l.contents.has), nil
 }

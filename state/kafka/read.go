@@ -178,11 +178,15 @@ const resendTimeout = 5 * time.Second
 // resendTimeout at most.
 func retryOn(ctx context.Context, temporary []error, send func(isRetry bool) error) error {
 	began := time.Now()
-	for pause := time.Duration(0); ; pause = min(2*pause+50*time.Millisecond, time.Second) {
-		err := send(pause > 0)
-		if !isAny(err, temporary) || time.Since(began) >= resendTimeout || sleep(ctx, pause) != nil {
+	var pause time.Duration
+	for try := 1; ; try++ {
+		isRetry := try > 1
+		err := send(isRetry)
+		canRetry := isAny(err, temporary) && time.Since(began) < resendTimeout
+		if !canRetry || sleep(ctx, pause) != nil {
 			return err
 		}
+		pause = min(2*pause+50*time.Millisecond, time.Second)
 	}
 }
 

@@ -163,7 +163,7 @@ func (c *Client) addLogDirs(ctx context.Context, s *state.Snapshot, isPartial bo
 		}
 	}
 	unread := unreadable(state.PartLogDirs, brokerResources(s.Brokers), errs)
-	if len(only) > 0 || !slices.ContainsFunc(answers, func(a state.BrokerLogDirs) bool { return a.Dirs != nil }) {
+	if len(only) > 0 || lists.All(answers, func(a state.BrokerLogDirs) bool { return a.Dirs == nil }) {
 		return append(unread, c.unreadTopicList(ctx)...)
 	}
 	return append(unread, c.hiddenTopics(ctx, s, onlyOnDisk)...)

@@ -305,7 +305,8 @@ func altered(change configChange, base string, kind state.ConfigType) (*string, 
 	have := splitList(base)
 	given := splitList(*change.Value)
 	if change.Op == kmsg.IncrementalAlterConfigOpAppend {
-		have = append(have, slices.DeleteFunc(given, func(v string) bool { return slices.Contains(have, v) })...)
+		missing := slices.DeleteFunc(given, func(v string) bool { return slices.Contains(have, v) })
+		have = append(have, missing...)
 	} else {
 		have = slices.DeleteFunc(have, func(v string) bool { return slices.Contains(given, v) })
 	}

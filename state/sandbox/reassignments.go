@@ -6,6 +6,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"ballast/internal/lists"
 	"ballast/state"
 )
 
@@ -204,7 +205,7 @@ func (c *cluster) checkTarget(list []int32, rf int) error {
 		return err
 	}
 	for _, id := range list {
-		if !slices.ContainsFunc(c.byID[id].dirs, func(d *logDir) bool { return !d.cordoned() }) {
+		if lists.All(c.byID[id].dirs, (*logDir).cordoned) {
 			return refuse(kerr.InvalidReplicaAssignment,
 				"The manual partition assignment includes broker %d, but all its log directories are cordoned.", id)
 		}

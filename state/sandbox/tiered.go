@@ -83,7 +83,8 @@ func (t *topic) isTiered() bool { return strings.EqualFold(t.overrides[state.Rem
 // lastUploaded returns the last offset in tiered storage, or -1. If the snapshot sets Partition.Skipped, only those
 // bytes count as uploaded. Otherwise the whole log counts as uploaded.
 func (p *partition) lastUploaded() int64 {
-	switch first := p.firstUntiered(); {
+	first := p.firstUntiered()
+	switch {
 	case !p.topic.isTiered():
 		return -1
 	case first >= 0:

@@ -178,7 +178,9 @@ func checkQuota(w state.AlterValues) error {
 		if change.Value == nil {
 			continue
 		}
-		if n, _ := strconv.ParseFloat(*change.Value, 64); n <= 0 || (key.Type != state.TypeDouble && n != math.Trunc(n)) {
+		n, _ := strconv.ParseFloat(*change.Value, 64)
+		fitsType := key.Type == state.TypeDouble || n == math.Trunc(n)
+		if n <= 0 || !fitsType {
 			return refuse(kerr.InvalidRequest, "Invalid value %s for quota %s", *change.Value, change.Name)
 		}
 	}

@@ -73,7 +73,8 @@ func (t tally) usual(path string) (value cty.Value, isDecided bool) {
 // declaredValue returns the partitions, the replication factor or a config, as an import would write it. For
 // any other path it returns a placeholder that differs from the value of every edit.
 func declaredValue(t *config.Topic, path string) cty.Value {
-	switch key, isConfig := strings.CutPrefix(path, "config."); {
+	key, isConfig := strings.CutPrefix(path, "config.")
+	switch {
 	case path == "partitions":
 		return number(t.Partitions)
 	case path == "replication_factor":
@@ -144,7 +145,9 @@ func (im *importer) usualValues(edits map[string][]edit) map[string]cty.Value {
 		values["replication_factor"] = number(min(brokers, intOf("replication_factor")))
 	}
 	isFirst := d.Defaults.Source.File == "" || im.isAddingCluster()
-	if factor := intOf("replication_factor"); (isFirst || isTooHigh) && factor > 0 && intOf(minISRPath) > factor {
+	factor := intOf("replication_factor")
+	choosesFactor := isFirst || isTooHigh
+	if choosesFactor && factor > 0 && intOf(minISRPath) > factor {
 		values[minISRPath] = null
 	}
 	if isFirst && intOf("replication_factor") > 0 && !im.survivesAStop(values) {

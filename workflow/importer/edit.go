@@ -219,7 +219,7 @@ func isLiteral(e hclsyntax.Expression) bool {
 	case *hclsyntax.UnaryOpExpr:
 		return isLiteral(e.Val)
 	case *hclsyntax.TupleConsExpr:
-		return !slices.ContainsFunc(e.Exprs, func(element hclsyntax.Expression) bool { return !isLiteral(element) })
+		return lists.All(e.Exprs, isLiteral)
 	}
 	return false
 }
@@ -243,7 +243,8 @@ func (e edit) replace(
 	text string, name hcl.Range, value hclsyntax.Expression,
 ) (edited string, obstacle *hclsyntax.Attribute) {
 	start, end := value.Range().Start.Byte, value.Range().End.Byte
-	switch list, isList := value.(*hclsyntax.TupleConsExpr); {
+	list, isList := value.(*hclsyntax.TupleConsExpr)
+	switch {
 	case e.removes():
 		return remove(text, name, value.Range()), nil
 	case commentsIn(text[start:end]) == "":

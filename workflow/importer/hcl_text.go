@@ -112,7 +112,8 @@ func configLiteral(key, value string) cty.Value {
 
 // literalOfType returns a value without quotes, if that means the same.
 func literalOfType(t state.ConfigType, value string) cty.Value {
-	switch n, err := strconv.ParseInt(value, 10, 64); {
+	n, err := strconv.ParseInt(value, 10, 64)
+	switch {
 	case err == nil && (t == state.TypeInt || t == state.TypeLong):
 		return cty.NumberIntVal(n)
 	case t == state.TypeBoolean && (value == "true" || value == "false"):

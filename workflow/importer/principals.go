@@ -55,7 +55,7 @@ func (im *importer) principalDeclarations(d *config.Desired) (all []declaration)
 		}
 		switch {
 		case !im.selectsAccess(p.Folder):
-		case hasACLs(s) && !slices.ContainsFunc(p.ACLs, func(acl state.ACL) bool { return !isLive[acl] }):
+		case hasACLs(s) && lists.All(p.ACLs, func(acl state.ACL) bool { return isLive[acl] }):
 			found.fit = fits
 		case hasACLs(s) || (hasNoAuthorizer && !im.options.Update):
 			found.fit = doesNotFit
@@ -84,8 +84,10 @@ func (im *importer) principalBlocks() (added []newBlock) {
 		if strings.HasSuffix(acl.Principal, ":*") {
 			folder.Team = "" // A team cannot declare a wildcard principal.
 		}
-		switch line := fmt.Sprintf("%s: %s", acl.Principal, acl); {
-		case !im.selectsAccess(folder.Team) || (im.options.Update && !im.managedBefore[g]):
+		line := fmt.Sprintf("%s: %s", acl.Principal, acl)
+		switch {
+		case !im.selectsAccess(folder.Team):
+		case im.options.Update && !im.managedBefore[g]: // An update adopts no further principals.
 		case !config.CanDeclare(acl):
 			inexpressible = append(inexpressible, line)
 		case managed[g]:

@@ -99,7 +99,8 @@ func (t *importedTopic) readReplicas(live *state.Topic, racks racks) int {
 		t.note("Its partitions have %d to %d replicas. Set replication_factor to change that.", fewest, t.replicationFactor)
 		t.replicationFactor = 0
 	}
-	switch uneven := racks.uneven(live); {
+	uneven := racks.uneven(live)
+	switch {
 	case len(racks.live) == 0:
 	case racks.missing:
 		t.spread = config.SpreadKeep

@@ -133,7 +133,8 @@ func placementEdits(want *config.Topic, spread config.RackSpread, c conflict) (e
 			add(path, null)
 		}
 	}
-	switch declared := want.Replicas.RackSpread; {
+	declared := want.Replicas.RackSpread
+	switch {
 	case declared == spread || declared == config.SpreadKeep || declared == config.SpreadNone:
 	case spread == config.SpreadDefault:
 		add(spreadPath, null)

@@ -51,7 +51,7 @@ func (im *importer) editTopics(editsOf func(*config.Topic) []edit) {
 		first := byTopic[topics[0].Name]
 		needsOtherEdits := func(t config.Topic) bool { return !slices.EqualFunc(byTopic[t.Name], first, edit.equal) }
 		agree := !slices.ContainsFunc(topics, needsOtherEdits)
-		allSelected := !slices.ContainsFunc(topics, func(t config.Topic) bool { return !im.selects(t.Name) })
+		allSelected := lists.All(topics, func(t config.Topic) bool { return im.selects(t.Name) })
 		switch {
 		case agree:
 			edits[b] = im.forCluster(b, first)

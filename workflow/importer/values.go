@@ -56,11 +56,15 @@ func (im *importer) valueDeclarations(d *config.Desired) (all []declaration) {
 	for i := range d.Values {
 		b := &d.Values[i]
 		found := declaration{at: b.Source, keys: []string{b.Address()}}
-		switch set := im.snapshot.Values[b.Block]; {
+		set := im.snapshot.Values[b.Block]
+		isNotOffered := set != nil && set.NotOffered
+		switch {
 		case !im.selectsValues():
 		case set.IsKnown() && len(im.valueEdits(b)) == 0:
 			found.fit = fits
-		case set.IsKnown() || (set != nil && set.NotOffered && !im.options.Update):
+		case set.IsKnown():
+			found.fit = doesNotFit
+		case isNotOffered && !im.options.Update:
 			found.fit = doesNotFit
 		}
 		all = append(all, found)

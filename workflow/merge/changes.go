@@ -62,30 +62,30 @@ func (m *Merge) collectChanges(base, head *declarations) (changes []*change, unc
 		all[c.Key] = c
 	}
 	var earlier []journal.OpenChange
-	for _, key := range m.Cursor.Open {
-		if c := all[key.Key]; c == nil {
-			earlier = append(earlier, key)
-		} else if key.IsPending() {
-			c.continueFrom(key)
+	for _, open := range m.Cursor.Open {
+		if c := all[open.Key]; c == nil {
+			earlier = append(earlier, open)
+		} else if open.IsPending() {
+			c.continueFrom(open)
 		}
 	}
 	oldCommit := func(k journal.OpenChange) [2]string { return [2]string{k.Since, k.SinceDir} }
-	for _, keys := range lists.GroupBy(earlier, oldCommit) {
-		old, err := m.declarationsBefore(keys)
+	for _, group := range lists.GroupBy(earlier, oldCommit) {
+		old, err := m.declarationsBefore(group)
 		if err != nil {
 			return nil, nil, err
 		}
-		for _, key := range keys {
-			if old == nil || !differs(key.Key, old, head) {
-				unconfirmed = append(unconfirmed, key.Key)
+		for _, open := range group {
+			if old == nil || !differs(open.Key, old, head) {
+				unconfirmed = append(unconfirmed, open.Key)
 				continue
 			}
-			if key.IsPending() {
-				key = withoutPlanState(key)
+			if open.IsPending() {
+				open = withoutPlanState(open)
 			}
-			c := newChange(key, old, head)
-			c.expiredRequests = expiredRequestsOf(key, m.Now)
-			all[key.Key] = c
+			c := newChange(open, old, head)
+			c.expiredRequests = expiredRequestsOf(open, m.Now)
+			all[open.Key] = c
 		}
 	}
 	return slices.SortedFunc(maps.Values(all), func(a, b *change) int { return a.Compare(b.Key) }), unconfirmed, nil
@@ -94,10 +94,10 @@ func (m *Merge) collectChanges(base, head *declarations) (changes []*change, unc
 // declarationsBefore returns the declarations from before the given open changes, which must all have the
 // same commit in Since. It returns nil if that commit cannot be used. It evaluates only the top folder and
 // the teams and topics of these changes, so that open changes add little to the time of a run.
-func (m *Merge) declarationsBefore(keys []journal.OpenChange) (*declarations, error) {
-	names := lists.SortedUnique(lists.Map(keys, func(k journal.OpenChange) string { return ownedName(k.Key) }))
+func (m *Merge) declarationsBefore(group []journal.OpenChange) (*declarations, error) {
+	names := lists.SortedUnique(lists.Map(group, func(k journal.OpenChange) string { return ownedName(k.Key) }))
 	isNamed := lists.Set(names)
-	v, err := m.Read.usable(keys[0].Since, keys[0].SinceDir, config.Part{
+	v, err := m.Read.usable(group[0].Since, group[0].SinceDir, config.Part{
 		Team: func(t *config.Team) bool {
 			return slices.ContainsFunc(names, func(name string) bool { return wildcard.MatchAny(t.Topics, name) })
 		},
@@ -111,9 +111,9 @@ func (m *Merge) declarationsBefore(keys []journal.OpenChange) (*declarations, er
 
 // newChange returns a change with its old value and its target. It also sets Since to the commit that
 // declares the old value.
-func newChange(key journal.OpenChange, old, head *declarations) *change {
-	c := &change{OpenChange: key, before: old.value(key.Key), target: head.value(key.Key)}
-	c.oldVersion = old.source(key.Key, c.target)
+func newChange(open journal.OpenChange, old, head *declarations) *change {
+	c := &change{OpenChange: open, before: old.value(open.Key), target: head.value(open.Key)}
+	c.oldVersion = old.source(open.Key, c.target)
 	if v := cmp.Or(c.oldVersion, old.versions.latest()); v != nil {
 		c.Since, c.SinceDir, c.SinceTree = v.Commit, v.Dir, v.Tree
 	}

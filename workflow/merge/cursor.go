@@ -42,13 +42,13 @@ func withoutOpen(c journal.Cursor) journal.Cursor {
 // left out, or applied in part, stay pending.
 func Done(c journal.Cursor) journal.Cursor {
 	after := withoutOpen(c)
-	for _, key := range c.Open {
-		if key.Partial {
-			after.Open = append(after.Open, leftPending(key, key.Reason))
-		} else if !key.Started {
+	for _, open := range c.Open {
+		if open.Partial {
+			after.Open = append(after.Open, leftPending(open, open.Reason))
+		} else if !open.Started {
 			// The plan did not include this change, so it is kept as it is. In particular, Copying stays set,
 			// because the copies of an earlier run can still be in progress.
-			after.Open = append(after.Open, key)
+			after.Open = append(after.Open, open)
 		}
 	}
 	return after
@@ -61,27 +61,28 @@ func Reopen(c journal.Cursor, planned []journal.OpenChange, remainder []plans.Un
 	undone := lists.Filter(remainder, func(u plans.Unmet) bool { return u.State == plans.Conflict })
 	unverified := lists.Filter(remainder, func(u plans.Unmet) bool { return u.State == plans.Unverified })
 	stillWaiting := lists.Filter(remainder, func(u plans.Unmet) bool { return u.State == plans.Waiting })
-	for _, key := range planned {
-		if !key.Started || key.Key == plans.BalanceKey {
+	for _, open := range planned {
+		if !open.Started || open.Key == plans.BalanceKey {
 			continue
 		}
-		reverted := slices.IndexFunc(undone, func(u plans.Unmet) bool { return asksFor(key.Key, u) })
-		unseen := slices.IndexFunc(unverified, func(u plans.Unmet) bool { return asksFor(key.Key, u) })
-		waiting := slices.IndexFunc(stillWaiting, func(u plans.Unmet) bool { return u.Key == key.Key })
+		reverted := slices.IndexFunc(undone, func(u plans.Unmet) bool { return asksFor(open.Key, u) })
+		unseen := slices.IndexFunc(unverified, func(u plans.Unmet) bool { return asksFor(open.Key, u) })
+		waiting := slices.IndexFunc(stillWaiting, func(u plans.Unmet) bool { return u.Key == open.Key })
 		switch {
-		case reverted >= 0 && key.Field == plans.FieldDead: // A replica on a dead broker or disk is never intended.
-			key = leftPending(key, undone[reverted].Reason)
+		case reverted >= 0 && open.Field == plans.FieldDead: // A replica on a dead broker or disk is never intended.
+			open = leftPending(open, undone[reverted].Reason)
 		case reverted >= 0:
-			key = hold(key, journal.CauseConflict, undone[reverted].Reason)
+			open = hold(open, journal.CauseConflict, undone[reverted].Reason)
 			c.Stale = true
 		case unseen >= 0:
-			key = leftPending(key, unverified[unseen].Reason)
-		case waiting >= 0 && !key.Partial: // A draining broker has received new replicas.
-			key = leftPending(key, stillWaiting[waiting].Reason)
+			open = leftPending(open, unverified[unseen].Reason)
+		case waiting >= 0 && !open.Partial: // A draining broker has received new replicas.
+			open = leftPending(open, stillWaiting[waiting].Reason)
 		default:
 			continue
 		}
-		c.Open = append(lists.Filter(c.Open, func(k journal.OpenChange) bool { return k.Key != key.Key }), key)
+		others := lists.Filter(c.Open, func(other journal.OpenChange) bool { return other.Key != open.Key })
+		c.Open = append(others, open)
 	}
 	return c
 }
@@ -98,10 +99,10 @@ func asksFor(key plans.Key, u plans.Unmet) bool {
 
 // leftPending returns the record of a change that stays pending, with the given reason. Its plan and all of
 // its copies must have ended.
-func leftPending(key journal.OpenChange, reason string) journal.OpenChange {
-	key = withoutPlanState(key)
-	key.Reason, key.Copying = reason, false
-	return key
+func leftPending(open journal.OpenChange, reason string) journal.OpenChange {
+	open = withoutPlanState(open)
+	open.Reason, open.Copying = reason, false
+	return open
 }
 
 // Stopped returns the cursor to save after its run has ended early. The plan's unfinished changes get the
@@ -110,9 +111,9 @@ func leftPending(key journal.OpenChange, reason string) journal.OpenChange {
 func Stopped(c journal.Cursor, reason string, failed ...apply.Left) journal.Cursor {
 	c.Open = slices.Clone(c.Open)
 	for i := range c.Open {
-		if key := &c.Open[i]; key.Started && !key.Partial {
-			key.Reason = reason
-			key.Refused = slices.ContainsFunc(failed, func(part apply.Left) bool { return canWaitFor(*key, part) })
+		if open := &c.Open[i]; open.Started && !open.Partial {
+			open.Reason = reason
+			open.Refused = slices.ContainsFunc(failed, func(part apply.Left) bool { return canWaitFor(*open, part) })
 		}
 	}
 	return c
@@ -125,19 +126,19 @@ func Postponed(c journal.Cursor, parts []apply.Left) (after journal.Cursor, isKn
 	after.Plan = c.Plan // `apply -resume` can still finish the plan.
 	var others journal.Cursor
 	isKnown = true
-	for _, key := range c.Open {
-		i := slices.IndexFunc(parts, func(part apply.Left) bool { return canWaitFor(key, part) })
-		if !key.Started || (i < 0 && len(key.Awaits) == 0) {
-			others.Open = append(others.Open, key)
+	for _, open := range c.Open {
+		i := slices.IndexFunc(parts, func(part apply.Left) bool { return canWaitFor(open, part) })
+		if !open.Started || (i < 0 && len(open.Awaits) == 0) {
+			others.Open = append(others.Open, open)
 			continue
 		}
-		isKnown = isKnown && key.Postponed
-		key.Postponed = true
-		key.Reason = "its run has postponed it"
+		isKnown = isKnown && open.Postponed
+		open.Postponed = true
+		open.Reason = "its run has postponed it"
 		if i >= 0 {
-			key.Reason += ", because " + parts[i].Why
+			open.Reason += ", because " + parts[i].Why
 		}
-		after.Open = append(after.Open, key)
+		after.Open = append(after.Open, open)
 	}
 	isKnown = isKnown && len(after.Open) > 0
 	after.Open = append(after.Open, Done(others).Open...)
@@ -146,9 +147,9 @@ func Postponed(c journal.Cursor, parts []apply.Left) (after journal.Cursor, isKn
 
 // canWaitFor reports whether a part of a plan can belong to a change. The change of a broker or of the balance
 // can cause any part that is about partitions or log dirs.
-func canWaitFor(key journal.OpenChange, part apply.Left) bool {
+func canWaitFor(open journal.OpenChange, part apply.Left) bool {
 	isMove := len(part.Partitions) > 0 || part.Address.IsBroker()
-	return key.Address == part.Address || (isMove && key.CanMove() && topicOf(key.Key) == "")
+	return open.Address == part.Address || (isMove && open.CanMove() && topicOf(open.Key) == "")
 }
 
 // Cancelled returns the cursor to save after `ballast cancel`, and the keys of the changes that were copying replicas.
@@ -156,15 +157,15 @@ func canWaitFor(key journal.OpenChange, part apply.Left) bool {
 // exactly even. The repair of a dead broker or disk stays pending, since its replicas are still lost.
 func Cancelled(c journal.Cursor) (after journal.Cursor, cancelled []plans.Key) {
 	after = withoutOpen(c)
-	for _, key := range c.Open {
-		if key.Copying && key.Field != plans.FieldDead {
-			cancelled = append(cancelled, key.Key)
-			key = hold(key, journal.CauseCancelled, "somebody has cancelled its copies")
-		} else if key.Started || key.Copying {
-			key = leftPending(key, cmp.Or(key.Reason, "its run was cancelled"))
+	for _, open := range c.Open {
+		if open.Copying && open.Field != plans.FieldDead {
+			cancelled = append(cancelled, open.Key)
+			open = hold(open, journal.CauseCancelled, "somebody has cancelled its copies")
+		} else if open.Started || open.Copying {
+			open = leftPending(open, cmp.Or(open.Reason, "its run was cancelled"))
 		}
-		if key.IsPending() || key.Key != plans.BalanceKey {
-			after.Open = append(after.Open, key)
+		if open.IsPending() || open.Key != plans.BalanceKey {
+			after.Open = append(after.Open, open)
 		}
 	}
 	return after, cancelled

@@ -175,9 +175,10 @@ func (c *change) judgeFactor(t *state.Topic, block *config.Topic) {
 		isPinned := block != nil && block.Replicas.Pin[p.ID] != nil // A pin decides the number of replicas by itself.
 		hasTarget := factor == c.target.own
 		isDone := isPinned || (hasTarget && (wasClosed || !p.InFlight()))
+		isHeldBack := !hasTarget && !c.IsPending()
 		switch {
 		case isDone:
-		case wasClosed, !hasTarget && !c.IsPending():
+		case wasClosed, isHeldBack:
 			differing = append(differing, p.ID)
 		case !hasTarget && !c.expects(factor):
 			conflicting = append(conflicting, p.ID)

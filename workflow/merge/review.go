@@ -269,7 +269,8 @@ func (r *reviewer) warnOfBase(pr *PullRequest, changes []*change) {
 			commits = append(commits, c.oldVersion.Commit)
 		}
 	}
-	switch unknown := r.base.unknownIn(pr.Head); {
+	unknown := r.base.unknownIn(pr.Head)
+	switch {
 	case len(pr.Base) == 0:
 		r.warn("", "base_unreadable", "This configuration cannot be read in the base commit", withSnapshot)
 	case len(unknown) > 0:

@@ -29,20 +29,26 @@ func (r *reviewer) releasedLosses(pr *PullRequest, changes []*change, makePlan P
 		return nil
 	}
 	scope := plans.Only(lists.Map(outstanding, func(c *change) plans.Address { return c.Address })...)
-	corrected := r.base.obstacles(makePlan, scope)
-	if len(corrected) > 0 {
-		remains := lists.Set(r.head.obstacles(makePlan, scope))
-		corrected = slices.DeleteFunc(corrected, func(o obstacle) bool { return remains[o] })
-	}
-	repaired := lists.Filter(r.live.Topics, func(t state.Topic) bool {
+	removedObstacles := r.removedObstacles(makePlan, scope)
+	newlyReadable := lists.Filter(r.live.Topics, func(t state.Topic) bool {
 		return !pr.Target.canReadTopic(t.Name) && pr.Head.canReadTopic(t.Name)
 	})
 	return lists.Filter(outstanding, func(c *change) bool {
 		name := topicOf(c.Key) // The name is "" for the broker defaults, which any topic can inherit.
 		isAffected := func(t state.Topic) bool { return name == "" || name == t.Name }
 		wasInTheWay := func(o obstacle) bool { return o.address == "" || o.address == c.Address }
-		return slices.ContainsFunc(repaired, isAffected) || slices.ContainsFunc(corrected, wasInTheWay)
+		return slices.ContainsFunc(newlyReadable, isAffected) || slices.ContainsFunc(removedObstacles, wasInTheWay)
 	})
+}
+
+// removedObstacles returns the obstacles in a scope that the base has, and the head does not.
+func (r *reviewer) removedObstacles(makePlan Planner, scope plans.Scope) []obstacle {
+	inBase := r.base.obstacles(makePlan, scope)
+	if len(inBase) == 0 {
+		return nil // This saves the plan of the head.
+	}
+	isInHead := lists.Set(r.head.obstacles(makePlan, scope))
+	return lists.Filter(inBase, func(o obstacle) bool { return !isInHead[o] })
 }
 
 // obstacle is a reason why a merge leaves changes pending. Its address is "" if it concerns the whole plan.
@@ -104,23 +110,33 @@ func (r *reviewer) warnOfClients(makePlan Planner) {
 	var keys []plans.Key
 	var addresses []plans.Address
 	for _, k := range r.plan.Review.Keys {
-		name := topicOf(k.Key)
-		if k.Loss == "" || k.Field == plans.FieldConfig || r.live.Topic(name) == nil {
+		topic := r.live.Topic(topicOf(k.Key))
+		if k.Loss == "" || topic == nil {
 			continue
 		}
-		released := []plans.Key{plans.TopicKey(name, plans.FieldExists, "")}
-		if r.head.Topic(name) != nil {
-			limits := lists.Filter(slices.Sorted(maps.Keys(r.live.Topic(name).Config)), plans.CanDeleteRecords)
-			released = lists.Map(limits, func(limit string) plans.Key { return plans.ConfigKey(name, limit) })
+		if k.Field == plans.FieldConfig {
+			continue // This loss is not released: the pull request's own diff has the change that causes it.
 		}
-		keys = append(keys, slices.DeleteFunc(released, r.plan.Scope.HasKey)...)
+		unplanned := slices.DeleteFunc(r.keysThatDelete(topic), r.plan.Scope.HasKey)
+		keys = append(keys, unplanned...)
 		addresses = append(addresses, k.Address)
 	}
 	if len(keys) == 0 {
 		return
 	}
-	found := makePlan(&r.head.Desired, plans.OnlyKeys(keys, addresses...)).Diagnostics
-	r.plan.Diagnostics = append(r.plan.Diagnostics, lists.Filter(found, func(d diag.Diagnostic) bool {
-		return d.Kind() == diag.Clients && d.Severity == diag.SeverityWarning
-	})...)
+	for _, d := range makePlan(&r.head.Desired, plans.OnlyKeys(keys, addresses...)).Diagnostics {
+		if d.Kind() == diag.Clients && d.Severity == diag.SeverityWarning {
+			r.plan.Diagnostics = append(r.plan.Diagnostics, d)
+		}
+	}
+}
+
+// keysThatDelete returns the keys whose change can delete records of a live topic: its limits if the head has a topic
+// block for it, and otherwise its existence.
+func (r *reviewer) keysThatDelete(topic *state.Topic) []plans.Key {
+	if r.head.Topic(topic.Name) == nil {
+		return []plans.Key{plans.TopicKey(topic.Name, plans.FieldExists, "")}
+	}
+	limits := lists.Filter(slices.Sorted(maps.Keys(topic.Config)), plans.CanDeleteRecords)
+	return lists.Map(limits, func(limit string) plans.Key { return plans.ConfigKey(topic.Name, limit) })
 }

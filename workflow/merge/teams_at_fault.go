@@ -16,7 +16,8 @@ func TeamsAtFault[E any](teams []string, try func(teams []string) (errs E, faile
 		for len(groups) > 0 {
 			group := groups[0]
 			groups = groups[1:]
-			switch errs, failed := try(group); {
+			errs, failed := try(group)
+			switch {
 			case !failed:
 			case len(group) > 1:
 				groups = append(halves(group), groups...)

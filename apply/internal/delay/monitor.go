@@ -143,7 +143,9 @@ func (m *Monitor) Measure(
 		var again map[state.BrokerID]Reading
 		again, err = m.probe(ctx, cluster, brokers)
 		for _, id := range unconfirmed {
-			if r, measured := again[id]; measured && (r.Ratio() > 1 || r.Ratio() <= NearLimit) {
+			r, measured := again[id]
+			isStillHigh, isGone := r.Ratio() > 1, r.Ratio() <= NearLimit
+			if measured && (isStillHigh || isGone) {
 				readings[id] = r
 			}
 		}

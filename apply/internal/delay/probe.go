@@ -154,7 +154,8 @@ func (p probe) compare(ctx context.Context, l *leaderProbe, waited time.Duration
 	marks, l.err = p.cluster.HighWatermarks(ctx, l.leader, slices.Collect(maps.Keys(l.waiting)))
 	isOver := p.clock.Now().Sub(l.began) >= p.longest
 	for tp, end := range l.waiting {
-		switch mark, reported := marks[tp]; {
+		mark, reported := marks[tp]
+		switch {
 		case reported && mark >= end:
 			l.delays[tp] = min(waited, p.longest)
 		case isOver:

@@ -103,7 +103,9 @@ func spread[T any](list []T, turn int) (out []T) {
 // note finds the partitions that were written to since their last reading.
 func (s *sampler) note(now time.Time, m measurement) {
 	for tp, end := range m.ends {
-		if before, known := s.ends[tp]; (known && end > before) || m.delays[tp] > 0 {
+		before, known := s.ends[tp]
+		hasGrown := known && end > before
+		if hasGrown || m.delays[tp] > 0 {
 			s.written[tp] = now
 			s.lastWrite = now
 		}

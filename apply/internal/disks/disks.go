@@ -177,7 +177,9 @@ func (d *Disks) Claim(r Replica, dir *LogDir, size int64) {
 		return
 	}
 	c := &Claim{Replica: r, Dir: dir, Size: size, Left: size}
-	switch log := d.Logs[r]; dir {
+	// What the log dir already has of the replica needs no more space.
+	log := d.Logs[r]
+	switch dir {
 	case log.Dir:
 		c.Left = max(0, size-log.Bytes)
 	case log.Future:
@@ -334,15 +336,24 @@ func (d *Disks) AssignLogDirs(choices []state.AlterLogDir) (map[state.TopicParti
 // broker refuses, the tasks continue and Kafka chooses, because an empty replica cannot fill a disk.
 func (d *Disks) AssignNewPartitions(tasks []*step.Task) error {
 	var choices []state.AlterLogDir
-	for _, m := range slices.Concat(lists.Map(tasks, func(t *step.Task) []plans.Move { return t.Step.Moves })...) {
-		for _, planned := range d.job.Assignment(m.Key()).LogDirs {
-			if dir, _ := d.Choose(Copy{Replica: ReplicaOf(m.Key(), planned.Broker)}); dir != nil && d.CanChoose(dir.Broker) {
-				choices = append(choices, dir.Request(m.Key()))
-			}
+	for _, t := range tasks {
+		for _, m := range t.Step.Moves {
+			choices = append(choices, d.chooseForNewPartition(m.Key())...)
 		}
 	}
 	_, err := d.AssignLogDirs(choices)
 	return err
+}
+
+// chooseForNewPartition returns a request for each replica with a planned log dir, if its broker lets ballast choose.
+func (d *Disks) chooseForNewPartition(tp state.TopicPartition) (choices []state.AlterLogDir) {
+	for _, planned := range d.job.Assignment(tp).LogDirs {
+		dir, _ := d.Choose(Copy{Replica: ReplicaOf(tp, planned.Broker)})
+		if dir != nil && d.CanChoose(dir.Broker) {
+			choices = append(choices, dir.Request(tp))
+		}
+	}
+	return choices
 }
 
 // Request returns the request that puts a partition's replica into the log dir.

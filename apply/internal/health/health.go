@@ -123,8 +123,11 @@ func (h *Health) Update(v *session.View) {
 // newOutage returns a blocker if a partition has lost its leader, or has fallen below its min ISR, since
 // the first write. Otherwise it returns nil.
 func (h *Health) newOutage(tp state.TopicPartition, p *state.Partition) *event.Blocker {
-	switch minISR := h.MinISR[tp.Topic]; {
-	case h.WasOffline[tp]:
+	if h.WasOffline[tp] {
+		return nil // It cannot get worse than it was before the first write.
+	}
+	minISR := h.MinISR[tp.Topic]
+	switch {
 	case p.Leader == state.NoLeader:
 		return event.PartitionBlocker("offline", tp, event.NoBroker, "Start one of its brokers.", "it lost its leader")
 	case p.UnderMinISR(minISR) && !h.WasUnderMin[tp]:

@@ -89,7 +89,7 @@ func (k *ChangeACLs) Precondition() (err error) {
 
 // Read asks every live broker for its ACLs, unless all tasks are still waiting for other tasks.
 func (k *ChangeACLs) Read(tasks []*step.Task) error {
-	if !slices.ContainsFunc(tasks, func(t *step.Task) bool { return !t.Blocked() && t.Active() }) {
+	if lists.All(tasks, func(t *step.Task) bool { return t.Blocked() || !t.Active() }) {
 		return nil
 	}
 	alive := k.session.View.LiveBrokers()

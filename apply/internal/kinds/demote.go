@@ -129,7 +129,8 @@ func (k *Demote) Admit(ready []*step.Task) ([]*step.Task, error) {
 	}
 	// Demotions come before handovers.
 	handovers := lists.Filter(ready, k.isHandover)
-	ready = append(slices.DeleteFunc(ready, k.isHandover), handovers...)
+	demotions := slices.DeleteFunc(ready, k.isHandover)
+	ready = append(demotions, handovers...)
 	return lists.Filter(ready, func(t *step.Task) bool {
 		return t.Retries > 0 || k.leaderChanges.Allows(t.Partition(), k.session.View.At)
 	}), nil

@@ -246,11 +246,17 @@ const CancelTimeout = state.LagTimeout
 // enough.
 func ObserveMoves(s *session.Session) error {
 	return s.RetryRead("the moves in progress", CancelTimeout, func(context.Context) error {
-		err := s.Observe(0)
-		if err == nil && s.View.MovesUnknown && (len(s.Recorded.Moves) > 0 || !s.View.DeniesMoves()) {
-			return errors.New("the controller does not list them. " +
-				"Check that it runs, and that ballast has Describe on the cluster")
+		if err := s.Observe(0); err != nil {
+			return err
 		}
-		return err
+		if !s.View.MovesUnknown {
+			return nil
+		}
+		canDoWithout := len(s.Recorded.Moves) == 0 && s.View.DeniesMoves()
+		if canDoWithout {
+			return nil
+		}
+		return errors.New("the controller does not list them. " +
+			"Check that it runs, and that ballast has Describe on the cluster")
 	})
 }

@@ -59,6 +59,9 @@ func SpareRepairs(
 ) (others []plans.Move, repairs []state.TopicPartition, err error) {
 	topics := lists.SortedUnique(lists.Map(moves, func(m plans.Move) string { return m.Topic }))
 	shown, err := s.ReadConfigs(lists.Map(topics, temporary.MinISRKey), nil)
+	if err != nil {
+		return nil, nil, err
+	}
 	for _, m := range moves {
 		p := s.View.Partition(m.Key())
 		// A cancel cannot be undone. So if the min ISR is unknown, assume that writes need all replicas.
@@ -69,7 +72,7 @@ func SpareRepairs(
 			others = append(others, m)
 		}
 	}
-	return others, repairs, err
+	return others, repairs, nil
 }
 
 // cancelStopsWrites reports whether a partition accepts writes with acks=all only because of the replicas

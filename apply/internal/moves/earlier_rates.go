@@ -18,7 +18,8 @@ import (
 // keepsRate reports whether a move of an earlier run keeps its current throttle. That is the case if the move is
 // outside the run's -target or is about to be cancelled, or if this run has no throttle and no -throttle flag.
 func (t *throttles) keepsRate(m *move) bool {
-	switch next := m.later; {
+	next := m.later
+	switch {
 	case m.Step != nil:
 		return false
 	case t.rates == nil && !t.job.ThrottleGiven && !t.wasSlowed(m):

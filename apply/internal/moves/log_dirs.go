@@ -303,7 +303,8 @@ func (k *MoveLogDir) Gate(t *step.Task) *event.Blocker {
 	m := k.byTask[t]
 	id := m.replica.Broker
 	to := k.disks.Dir(id, t.DirMove.To)
-	switch p := k.session.View.Partition(t.Partition()); {
+	p := k.session.View.Partition(t.Partition())
+	switch {
 	case to == nil || !k.brokers[id].answered:
 		return event.ClusterBlocker("unknown", id, "Check that it answers.", "broker %d does not report its log dirs", id)
 	case p.InFlight():

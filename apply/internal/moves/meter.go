@@ -528,7 +528,8 @@ func (m *meter) stall(mv *move, p *state.Partition) *event.Blocker {
 		}
 		return m.job.Initial.Topic(mv.Topic).CannotStartCopy(was, m.job.Initial.Broker(id))
 	})
-	switch down := state.Without(added, m.session.View.Live(added)); {
+	down := state.Without(added, m.session.View.Live(added))
+	switch {
 	case len(down) > 0:
 		blocker = event.ClusterBlocker(stallGate, down[0], "Start it.",
 			"broker %d is down, but should get replicas", down[0]).With(plans.ReplaceBroker(down[0]))

@@ -348,7 +348,9 @@ func (k *Reassign) Admit(ready []*step.Task) ([]*step.Task, error) {
 	// Moves that were chosen in an earlier round, and are waiting for their throttle, go before others of
 	// the same urgency.
 	isNext := func(m *move) bool { return k.throttles.next[m] }
-	candidates = append(lists.Filter(candidates, isNext), slices.DeleteFunc(candidates, isNext)...)
+	chosenEarlier := lists.Filter(candidates, isNext)
+	others := slices.DeleteFunc(candidates, isNext)
+	candidates = slices.Concat(chosenEarlier, others)
 	mostUrgentFirst := func(a, b *move) int { return cmp.Compare(b.remaining.Urgency(), a.remaining.Urgency()) }
 	slices.SortStableFunc(candidates, mostUrgentFirst)
 	chosen := k.window.choose(candidates)
@@ -445,7 +447,8 @@ func (k *Reassign) cancelStuck() (bool, error) {
 	var stuck []*move
 	reasons := map[*move]string{}
 	for _, m := range lists.Filter(k.queue.front, func(m *move) bool { return startedByBallast(k.session, m.Task) }) {
-		switch dir := k.space.failedTarget(m); {
+		dir := k.space.failedTarget(m)
+		switch {
 		case m.hasCopyThatStays():
 			continue // The takeover decides whether to cancel this move.
 		case dir != nil && !k.intoFailedDir[m]:

@@ -128,7 +128,8 @@ func (g *spaceGuard) targets(m *move) (targets []*disks.LogDir, fits bool, block
 	fits = true
 	size, sized := g.meter.sizes[m.Partition()]
 	for _, id := range m.newReceivers() {
-		switch dir, hasSpace := g.disks.Choose(g.copyOf(m, id)); {
+		dir, hasSpace := g.disks.Choose(g.copyOf(m, id))
+		switch {
 		case g.plannedUnchecked(m):
 		case len(g.disks.Dirs[id]) == 0, g.meter.isUnresponsive(id):
 			return nil, false, event.ClusterBlocker("unknown", id, "Check that it answers.",

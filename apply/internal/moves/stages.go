@@ -58,13 +58,14 @@ func (k *Reassign) followStage(m *move, p *state.Partition) {
 	isRunning := k.isRunning(m.Task, p)
 	hasEnded := !p.InFlight() && state.SameSet(p.Replicas, first.After)
 	isInSync := state.CountWithout(state.Without(first.After, first.Before), p.ISR) == 0
+	hasDoneItsWork := hasEnded || (isRunning && isInSync)
 	switch {
-	case hasEnded, isRunning && isInSync:
+	case hasDoneItsWork:
 		earlier := *m
 		earlier.Task = &step.Task{Topic: m.Topic, Move: &first, Status: step.Submitted}
 		m.earlier = &earlier
 		k.continueFrom(first.After, m, p)
-	case isRunning, m.Status != step.Pending:
+	case isRunning, m.Status != step.Pending: // Only a stage that has not started can be skipped.
 	case m.isRefused, !restoresWrites(k.session, k.job, first):
 		k.continueFrom(first.Before, m, p)
 	}

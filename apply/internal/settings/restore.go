@@ -102,7 +102,8 @@ func (s *Settings) ReleaseAll(wanted temporary.Wanted) error {
 		}
 		// Refresh the view during a longer wait. A broker may have died or returned, or a replica that
 		// blocks the restore of a min ISR may have caught up.
-		if wait == session.LongestWait || len(s.skipped) > 0 {
+		isLongWait := wait == session.LongestWait
+		if isLongWait || len(s.skipped) > 0 {
 			if err := s.session.Observe(restoreTimeout); err != nil {
 				return err
 			}

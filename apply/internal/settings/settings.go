@@ -334,7 +334,8 @@ func (s *Settings) compare(verify bool) ([]decision, error) {
 	ask := map[temporary.Key][]state.BrokerID{}
 	for key, v := range s.inUse {
 		live := s.session.View.Live(v.Brokers)
-		switch unconfirmed := state.Without(live, v.shownBy); {
+		unconfirmed := state.Without(live, v.shownBy)
+		switch {
 		case s.isRecreated(key):
 			v.lost = false // The topic was created again, and none of ballast's copies runs in the new one.
 		case v.yielded, len(live) == 0, s.session.Clock.Now().Before(v.refusedUntil):

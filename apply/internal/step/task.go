@@ -129,7 +129,9 @@ func (t *Task) WaitFor(blocker *event.Blocker, now time.Time) {
 	switch {
 	case blocker == nil:
 		t.Postponed = false
-	case t.Blocker == nil, t.Blocker.IsLag() && !blocker.IsLag(): // A wait for brokers does not use up gate_timeout.
+	case t.Blocker == nil:
+		t.BlockedSince = now
+	case t.Blocker.IsLag() && !blocker.IsLag(): // A wait for brokers does not use up gate_timeout.
 		t.BlockedSince = now
 	}
 	t.Blocker = blocker

@@ -304,8 +304,12 @@ func (b *Broker) acquire(ctx context.Context) (*conn, error) {
 		hasFailed := b.failure != nil && b.attempts > earlier
 		hasEnded := ctx.Err() != nil || b.lifetime.Err() != nil
 		hasNoConnection := b.busy+len(b.idle) == 0
-		switch last := len(b.idle) - 1; {
-		case b.silent || (hasFailed && hasNoConnection) || (hasEnded && b.failure != nil):
+		isUnreachable := b.silent || (hasFailed && hasNoConnection)
+		last := len(b.idle) - 1
+		switch {
+		case isUnreachable:
+			return nil, b.unlessStopped(ctx, b.failure)
+		case hasEnded && b.failure != nil: // The last failure says more than a timeout.
 			return nil, b.unlessStopped(ctx, b.failure)
 		case hasEnded:
 			return nil, b.unlessStopped(ctx, b.noAnswer(state.CauseTimeout, errNoAnswerInTime))
@@ -475,7 +479,8 @@ func (b *Broker) noAnswer(cause state.Cause, why error) *state.NoAnswerError {
 // cancelled, or the broker is silent. In any other case, including an expired deadline of ctx, it
 // returns err.
 func (b *Broker) unlessStopped(ctx context.Context, err error) error {
-	switch cause := context.Cause(ctx); {
+	cause := context.Cause(ctx)
+	switch {
 	case b.lifetime.Err() != nil:
 		return ErrClientClosed
 	case errors.As(cause, new(*state.NoAnswerError)):

@@ -37,7 +37,8 @@ var (
 // explainConnect returns why a TCP connection could not be opened.
 func (d *Dialer) explainConnect(err error) (state.Cause, error) {
 	op, isOp := errors.AsType[*net.OpError](err)
-	switch dns, isDNS := errors.AsType[*net.DNSError](err); {
+	dns, isDNS := errors.AsType[*net.DNSError](err)
+	switch {
 	case isOp && strings.HasPrefix(op.Op, "socks"):
 		return state.CauseUnreachable, fmt.Errorf("no connection through the proxy in ALL_PROXY: %w", op.Err)
 	case isDNS:
@@ -138,7 +139,8 @@ func explainExchange(ctx context.Context, err error, timeout time.Duration) (sta
 
 // ExplainFailure turns an error of kafka-go into a short one for the user. Nil stays nil.
 func ExplainFailure(ctx context.Context, err error) error {
-	switch noAnswer, ok := errors.AsType[*state.NoAnswerError](err); {
+	noAnswer, ok := errors.AsType[*state.NoAnswerError](err)
+	switch {
 	case err == nil:
 		return nil
 	case errors.Is(ctx.Err(), context.Canceled):

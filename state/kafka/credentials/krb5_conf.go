@@ -88,7 +88,8 @@ func (c *krb5Conf) read(path string, depth int) error {
 		line = strings.TrimSpace(comment.ReplaceAllString(line, ""))
 		name, value, isRelation := strings.Cut(line, "=")
 		name, value = strings.TrimSpace(name), strings.TrimSpace(value)
-		switch include := includeLine.FindStringSubmatch(line); {
+		include := includeLine.FindStringSubmatch(line)
+		switch {
 		case line == "" || line == "{":
 		case include != nil:
 			if err := c.include(include[1], include[2], depth+1); err != nil {

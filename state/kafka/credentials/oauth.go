@@ -74,7 +74,8 @@ func (p *settings) tokenSource(login *settings) (TokenSource, error) {
 		urlEncode:        p.isTrue(oauthURLEncode),
 		assertionIsGrant: strings.EqualFold(p.values[oauthRetriever], jwtBearerRetriever),
 	}
-	switch file := p.values[oauthAssertion]; {
+	file := p.values[oauthAssertion]
+	switch {
 	case file != "":
 		c.assertion = TokenFile(oauthAssertion, p.path(file))
 	case c.assertionIsGrant:

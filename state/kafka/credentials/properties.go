@@ -256,7 +256,8 @@ func (p *settings) limitVersions(c *tls.Config) error {
 	has12 := slices.Contains(enabled, "TLSv1.2")
 	has13 := slices.Contains(enabled, "TLSv1.3")
 	switch {
-	case len(enabled) == 0, has12 && has13:
+	case len(enabled) == 0: // The property is not set.
+	case has12 && has13: // Both are allowed already.
 	case has12:
 		c.MaxVersion = tls.VersionTLS12
 	case has13:

@@ -197,7 +197,8 @@ func (h *History) otherChangedDirs(ctx context.Context, commit string) ([]string
 	changed, err := h.entries(ctx,
 		"diff-tree", "-r", "-z", "--name-only", "--no-renames", "--diff-filter=DM", commit, h.Head)
 	changed = lists.Filter(changed, func(name string) bool { return path.Ext(name) == ".hcl" })
-	dirs := lists.SortedUnique(append(lists.Map(changed, path.Dir), h.Dir))
+	changedDirs := lists.Map(changed, path.Dir)
+	dirs := lists.SortedUnique(append(changedDirs, h.Dir))
 	return lists.Filter(dirs, func(dir string) bool {
 		isAbove := func(top string) bool { return strings.HasPrefix(dir, path.Join(top, hclfile.TeamsFolder)+"/") }
 		return dir != h.Dir && !slices.ContainsFunc(dirs, isAbove)

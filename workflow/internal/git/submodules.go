@@ -26,9 +26,12 @@ func Submodules(ctx context.Context, dir string) []string {
 	}
 	var folders []string
 	for _, entry := range entries { // Each entry has the form "MODE …\tPATH".
-		if _, name, _ := strings.Cut(entry, "\t"); strings.HasPrefix(entry, modeSubmodule) {
-			folders = append(folders, strings.TrimPrefix(name, c.Dir+"/")+"/")
+		if !strings.HasPrefix(entry, modeSubmodule) {
+			continue
 		}
+		_, fromRoot, _ := strings.Cut(entry, "\t")
+		fromDir := strings.TrimPrefix(fromRoot, c.Dir+"/")
+		folders = append(folders, fromDir+"/")
 	}
 	return folders
 }

@@ -18,7 +18,7 @@ import (
 // servesOnlyBrokers reports whether broker blocks, such as a drain, are the only reason why a partition
 // changes.
 func servesOnlyBrokers(topic string, a *plans.Assignment) bool {
-	return !slices.ContainsFunc(a.ChargedTo(topic), func(cause plans.Address) bool { return !cause.IsBroker() })
+	return lists.All(a.ChargedTo(topic), plans.Address.IsBroker)
 }
 
 // reordersFollowers reports whether an assignment changes neither the brokers nor the leader. A finished demotion

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"ballast/config/diag"
+	"ballast/internal/lists"
 	"ballast/planner/plans"
 	"ballast/state"
 	"ballast/workflow/merge"
@@ -32,72 +33,102 @@ func (r *Report) AddOpenChanges(open []merge.Open, now time.Time) {
 	if len(open) == 0 {
 		return
 	}
-	isOpen, isPending := map[plans.Key]bool{}, map[plans.Key]bool{}
-	for _, key := range open {
-		c := OpenChange{
-			Key:        key.Key,
-			Cause:      cmp.Or(string(key.Cause), causePending),
-			Opened:     key.Opened.UTC().Format(time.RFC3339),
-			AgeSeconds: int64(max(0, now.Sub(key.Opened).Seconds())),
-			Reason:     cmp.Or(key.Reason, "a run has started it, and has not ended"),
-			Target:     key.Target,
-		}
-		isOpen[key.Key] = true
-		if key.IsBlocked {
-			r.Blocked = append(r.Blocked, c)
-			continue
-		}
-		r.Pending = append(r.Pending, c)
-		isPending[key.Key] = true
-		if key.CanMove() {
-			isPending[plans.Key{Address: key.Address}] = true
+	isOpen := map[plans.Key]bool{}
+	for _, change := range open {
+		isOpen[change.Key] = true
+		if change.IsBlocked {
+			r.Blocked = append(r.Blocked, describeOpen(change, now))
+		} else {
+			r.Pending = append(r.Pending, describeOpen(change, now))
 		}
 	}
-	// If the creation or deletion of a topic is open, the topic's error only explains why.
-	// Such an error hides no other difference, so it is dropped.
+	r.dropExplainedErrors(isOpen)
+	r.dropFixedDifferences(pendingOf(open))
+	r.dropCoveredPrincipals(isOpen)
+	r.Drifted = r.hasDrift()
+}
+
+func describeOpen(change merge.Open, now time.Time) OpenChange {
+	return OpenChange{
+		Key:        change.Key,
+		Cause:      cmp.Or(string(change.Cause), causePending),
+		Opened:     change.Opened.UTC().Format(time.RFC3339),
+		AgeSeconds: int64(max(0, now.Sub(change.Opened).Seconds())),
+		Reason:     cmp.Or(change.Reason, "a run has started it, and has not ended"),
+		Target:     change.Target,
+	}
+}
+
+// dropExplainedErrors drops the errors of the topics whose creation or deletion is open. Such an error only explains
+// why the change is open, and hides no other difference.
+func (r *Report) dropExplainedErrors(isOpen map[plans.Key]bool) {
 	r.Diagnostics = slices.DeleteFunc(r.Diagnostics, func(d diag.Diagnostic) bool {
 		return isOpen[plans.TopicKey(d.Topic, plans.FieldExists, "")]
 	})
 	r.Errored = len(r.Diagnostics) > 0
+}
+
+func (r *Report) dropFixedDifferences(pending pendingChanges) {
 	durable := []Item{}
 	for _, item := range r.Durable {
-		if !item.isRemovedBy(isPending) {
+		if !pending.willFix(&item) {
 			durable = append(durable, item)
 		}
 	}
 	r.Durable = durable
-	r.Principals = slices.DeleteFunc(r.Principals, func(p UndeclaredPrincipal) bool {
-		return !slices.ContainsFunc(p.ACLs, func(acl state.ACL) bool { return !isOpen[plans.ACLKey(acl)] })
-	})
-	r.Drifted = r.hasDrift()
 }
 
-// isRemovedBy reports whether pending changes will fix a difference. isPending has their keys. For a change
-// that moves replicas or leaders, it also has a key with only the address.
-func (item *Item) isRemovedBy(isPending map[plans.Key]bool) bool {
+// dropCoveredPrincipals drops the undeclared principals that have an open change for each of their ACLs.
+func (r *Report) dropCoveredPrincipals(isOpen map[plans.Key]bool) {
+	hasOpenChange := func(acl state.ACL) bool { return isOpen[plans.ACLKey(acl)] }
+	r.Principals = slices.DeleteFunc(r.Principals, func(p UndeclaredPrincipal) bool {
+		return lists.All(p.ACLs, hasOpenChange)
+	})
+}
+
+// pendingChanges are the open changes that are not blocked.
+type pendingChanges struct {
+	has map[plans.Key]bool
+	// movesFor has the addresses of the changes that can move replicas or leaders.
+	movesFor map[plans.Address]bool
+}
+
+func pendingOf(open []merge.Open) pendingChanges {
+	pending := pendingChanges{has: map[plans.Key]bool{}, movesFor: map[plans.Address]bool{}}
+	for _, change := range open {
+		if change.IsBlocked {
+			continue
+		}
+		pending.has[change.Key] = true
+		if change.CanMove() {
+			pending.movesFor[change.Address] = true
+		}
+	}
+	return pending
+}
+
+// willFix reports whether the pending changes will remove a difference.
+func (p pendingChanges) willFix(item *Item) bool {
 	switch item.Kind {
 	case Missing, Present:
-		return isPending[plans.TopicKey(item.Topic, plans.FieldExists, "")]
+		return p.has[plans.TopicKey(item.Topic, plans.FieldExists, "")]
 	case Config:
-		return isPending[plans.TopicKey(item.Topic, plans.FieldConfig, item.Name)]
+		return p.has[plans.TopicKey(item.Topic, plans.FieldConfig, item.Name)]
 	case Partitions:
-		return isPending[plans.TopicKey(item.Topic, plans.FieldPartitions, "")]
+		return p.has[plans.TopicKey(item.Topic, plans.FieldPartitions, "")]
 	case ReplicationFactor:
-		return isPending[plans.TopicKey(item.Topic, plans.FieldReplicationFactor, "")]
+		return p.has[plans.TopicKey(item.Topic, plans.FieldReplicationFactor, "")]
 	case ACLMissing, ACLSurplus:
-		return isPending[plans.ACLKey(item.acl)] || isPending[plans.AbsentKey(item.Principal)]
+		return p.has[plans.ACLKey(item.acl)] || p.has[plans.AbsentKey(item.Principal)]
 	case Value:
-		return isPending[plans.Key{Address: item.Address, Field: plans.FieldValue, Item: item.Name}] ||
-			isPending[plans.Key{Address: item.causes[0], Field: plans.FieldAbsent}]
+		ownKey := plans.Key{Address: item.Address, Field: plans.FieldValue, Item: item.Name}
+		becomesAbsent := func(cause plans.Address) bool { return p.has[plans.Key{Address: cause, Field: plans.FieldAbsent}] }
+		return p.has[ownKey] || slices.ContainsFunc(item.causes, becomesAbsent)
 	case Cordon, Drain, LogDirMove:
-		return isPending[plans.Key{Address: plans.BrokerAddress(*item.Broker)}]
+		return p.movesFor[plans.BrokerAddress(*item.Broker)]
 	case Placement, Order:
-		for _, cause := range item.causes {
-			if !isPending[plans.Key{Address: cause}] && cause != plans.BalanceAddress {
-				return false
-			}
-		}
-		return len(item.causes) > 0
+		isCovered := func(cause plans.Address) bool { return p.movesFor[cause] || cause == plans.BalanceAddress }
+		return len(item.causes) > 0 && lists.All(item.causes, isCovered)
 	// No merge removes these kinds.
 	case Throttle, LowMinISR, FailedLogDir:
 	// These kinds are temporary anyway.

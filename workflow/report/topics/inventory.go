@@ -121,9 +121,10 @@ func Make(d *config.Desired, s *state.Snapshot, o Options) (*Report, error) {
 			t.Details = detailsOf(d, &s.Topics[i])
 		}
 		isUsed := valueOf(t.Writes) > 0 || valueOf(t.Reads) > 0 || len(s.Topics[i].Members) > 0
+		isMeasured := t.Writes != nil && t.Reads != nil && t.TrafficSeconds >= r.TrafficSeconds
 		switch {
 		case o.Idle && isUsed:
-		case o.Idle && (t.Writes == nil || t.Reads == nil || t.TrafficSeconds < r.TrafficSeconds):
+		case o.Idle && !isMeasured:
 			r.Unmeasured++
 		default:
 			r.Topics = append(r.Topics, t)

@@ -254,7 +254,7 @@ func writeStatusBrokers(t *layout.Writer, all []status.Broker) {
 	})
 	t.Table("  ", statusBrokerTable(shown))
 	writeFoldedBrokers(t, len(all)-len(shown), "closer to the average")
-	if !slices.ContainsFunc(all, func(b status.Broker) bool { return b.NetworkIn != nil }) {
+	if lists.All(all, func(b status.Broker) bool { return b.NetworkIn == nil }) {
 		t.Line("  %s", t.Paint(layout.Dim, "traffic is unknown"))
 	}
 	writeUsageNote(t, statusUsages(all))

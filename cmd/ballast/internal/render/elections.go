@@ -24,7 +24,8 @@ func Elections(
 			}
 			name := fmt.Sprintf("  %s-%d: ", phrase.Safe(t.Name), p.ID)
 			preferred := p.Replicas[0]
-			switch b := snap.Broker(preferred); {
+			b := snap.Broker(preferred)
+			switch {
 			case slices.Contains(demoted, preferred):
 				kept = append(kept, name+fmt.Sprintf("keeps leader %d, because broker %d has leaders = false", p.Leader, preferred))
 			case b == nil || !b.Alive:

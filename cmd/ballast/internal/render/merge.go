@@ -23,7 +23,8 @@ func MergeNotes(w io.Writer, notes merge.Notes, o layout.Options) error {
 		earlier := lists.Filter(notes, isOfEarlierMerge)
 		slices.SortStableFunc(earlier, func(a, b merge.Note) int { return b.Opened.Compare(a.Opened) })
 		shown := t.ShownCount(len(earlier), layout.FoldTopics)
-		for _, note := range append(slices.DeleteFunc(slices.Clone(notes), isOfEarlierMerge), earlier[:shown]...) {
+		ofThisMerge := slices.DeleteFunc(slices.Clone(notes), isOfEarlierMerge)
+		for _, note := range slices.Concat(ofThisMerge, earlier[:shown]) {
 			t.Line("%s", phrase.OneLine(note.String()))
 		}
 		t.Folded("", len(earlier)-shown, "open change")

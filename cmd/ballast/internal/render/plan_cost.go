@@ -67,7 +67,8 @@ func costFacts(p *plans.Plan, isFull bool) (out []layout.Fact) {
 	if e := p.Estimate; e.Unwritable > 0 {
 		add("Writes", writableWords(e))
 	}
-	if p.Failover != nil && (p.MovesReplicasOrLeaders() || reorderings(p) > 0) && (isFull || concernsBrokers(p)) {
+	changesFailover := p.Failover != nil && (p.MovesReplicasOrLeaders() || reorderings(p) > 0)
+	if changesFailover && (isFull || concernsBrokers(p)) {
 		if words := failoverWords(p.Failover); words != "" {
 			add("Failover", words)
 		}

@@ -167,7 +167,8 @@ func causeWords(p *plans.Plan) []string {
 	for _, address := range slices.Sorted(maps.Keys(work)) {
 		noun, name, _ := strings.Cut(string(address), ".")
 		grantee, isAccess := address.Grantee()
-		switch change := work[address].Change; {
+		change := work[address].Change
+		switch {
 		case address == plans.BalanceAddress:
 			words = append(words, "balance the cluster")
 		// This is a block without a label, such as broker_defaults.

@@ -374,10 +374,11 @@ func writeReason(t *layout.Writer, reason string) {
 // run applies a merge.
 func Report(w io.Writer, p *plans.Plan, r apply.Result, notes merge.Notes, failed error, o layout.Options) error {
 	title := "Applied"
+	isPartlyRefused := r.Exit == apply.ExitDone && failed != nil
 	switch {
 	case r.Exit == apply.ExitStopped && !r.Finished:
 		title = "Stopped part way"
-	case r.Exit == apply.ExitStopped || (r.Exit == apply.ExitDone && failed != nil):
+	case r.Exit == apply.ExitStopped, isPartlyRefused:
 		title = "Applied in part"
 	case failed != nil:
 		title = "Refused: nothing was written"

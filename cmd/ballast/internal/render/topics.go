@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"ballast/cmd/ballast/internal/render/layout"
+	"ballast/internal/lists"
 	"ballast/internal/phrase"
 	"ballast/planner/findings"
 	"ballast/state"
@@ -33,7 +34,7 @@ func Topics(w io.Writer, r *topics.Report, o layout.Options) error {
 			writeTopicDetails(t, r.Topics[0].Details)
 		}
 		sum := topics.Sum(r.Topics)
-		if len(r.Topics) > 0 && !slices.ContainsFunc(r.Topics, func(t topics.Topic) bool { return t.Writes != nil }) {
+		if len(r.Topics) > 0 && lists.All(r.Topics, func(t topics.Topic) bool { return t.Writes == nil }) {
 			notes = append(notes, "Traffic is unknown.")
 		} else if len(r.Topics) > 0 {
 			notes = append(notes, NonEmpty(trafficNote(r.TrafficSeconds, sum.Approximate))...)
