@@ -204,3 +204,20 @@ func TestAHoldOfAMinISRNamesThePartitionThatWouldAcceptWrites(t *testing.T) {
 	f := NewFixture(t, "4,5", "1,2 isr=1")
 	ExpectText(t, "gate", f.Health.MinISRHoldGate("orders", 2, 1), "orders-1: its replica on broker 2 is out of sync")
 }
+
+func TestAPartitionThatTheRunCreatedCanHaveAnOutage(t *testing.T) {
+	for name, c := range map[string]struct{ first, later, want string }{
+		"goes offline":            {"1,2", "1,2 isr=", "offline"},
+		"falls below its min ISR": {"1,2", "1,2 isr=1", "min_isr"},
+		"has never had a leader":  {"1,2 isr=", "1,2 isr=", "open"},
+		"has never been in sync":  {"1,2 isr=1", "1,2 isr=1", "open"},
+	} {
+		f := NewFixture(t, "4,5")
+		f.SetPartitions("4,5", c.first)
+		f.Advance(time.Second)
+		Expect(t, name+", when it is new", GateOf(f.Health.Unhealthy), "open")
+		f.SetPartitions("4,5", c.later)
+		f.Advance(time.Hour)
+		Expect(t, name, GateOf(f.Health.Unhealthy), c.want)
+	}
+}

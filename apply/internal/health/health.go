@@ -35,6 +35,9 @@ type Health struct {
 	WasUnderMin   map[state.TopicPartition]bool
 	hadPartitions map[string]int
 
+	// cameUp has the partitions that were created since then, and that have been healthy in some view.
+	cameUp map[state.TopicPartition]bool
+
 	// UnderReplicated is the number of partitions with a replica that is out of sync.
 	UnderReplicated int
 	// behindSince is when each partition was first seen with a replica that is catching up.
@@ -59,6 +62,7 @@ func New(s *session.Session, job *step.Job, before journal.Baseline) *Health {
 		WasOffline:    lists.Set(before.Offline),
 		WasUnderMin:   lists.Set(before.UnderMinISR),
 		hadPartitions: map[string]int{},
+		cameUp:        map[state.TopicPartition]bool{},
 		behindSince:   map[state.TopicPartition]time.Time{},
 		CatchingUp:    map[state.BrokerID]*event.Blocker{},
 	}
@@ -97,9 +101,13 @@ func (h *Health) Update(v *session.View) {
 	var outages []*event.Blocker
 	for tp, p := range v.Partitions {
 		healthy := len(p.ISR) == len(p.Replicas) && p.Leader != state.NoLeader
-		// A partition that was just created has no leader for a moment, which is not an outage.
 		isNew := int(tp.Partition) >= h.hadPartitions[tp.Topic]
-		if healthy || isNew {
+		if isNew && healthy {
+			h.cameUp[tp] = true
+		}
+		// A partition that was just created has no leader for a moment, which is not an outage.
+		isStarting := isNew && !h.cameUp[tp]
+		if healthy || isStarting {
 			delete(h.behindSince, tp)
 			continue
 		}
