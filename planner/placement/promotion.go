@@ -144,11 +144,23 @@ func (r *promoter) ruleAsks(p *partition, b int16) bool {
 }
 
 // evensShares reports whether the place would go from a broker above its share to one below, without making the leaders
-// of the topic less even. This keeps a place from moving back and forth between brokers.
+// of the topic less even. This keeps a place from moving back and forth between brokers. See relievesHolder for
+// the one exception.
 func (r *promoter) evensShares(p *partition, b int16) bool {
 	isShort := r.surplus[b] < -1+roundingError
 	keepsTopicEven := r.place == secondPlace || r.gain(p, b) >= 0
-	return !p.topic.BalancesLeaders && isShort && r.surplus[r.holder(p)] > roundingError && keepsTopicEven
+	canSpare := r.surplus[r.holder(p)] > roundingError || r.relievesHolder(p, b)
+	return !p.topic.BalancesLeaders && isShort && canSpare && keepsTopicEven
+}
+
+// relievesHolder reports whether a partition is so busy that its leader should hand it to b, even if that leader has no
+// more than its share of leaders. A Promoted leader keeps it, or the next plan could give it other partitions instead.
+func (r *promoter) relievesHolder(p *partition, b int16) bool {
+	// heavy is a fraction of the leader's traffic.
+	const heavy = 0.2
+	from := r.holder(p)
+	isHeavy := r.place == firstPlace && p.sends() >= heavy*r.sent[from]
+	return isHeavy && !r.Brokers[from].Promoted && r.evensTraffic(p, b)
 }
 
 // sends returns the bytes per second that the leader of a partition sends.
