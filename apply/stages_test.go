@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -25,6 +26,8 @@ type outage struct {
 	replicas, dead []state.BrokerID
 	minISR         string
 	before43       bool
+	// lag is how late the brokers show each change. It needs synctest.
+	lag time.Duration
 }
 
 var twoOfThreeDead = outage{replicas: list(1, 4, 7), dead: list(4, 7), minISR: "2"}
@@ -35,6 +38,10 @@ func (o outage) start(t *testing.T) (*lab, *config.Desired) {
 		options.Snapshot = sandbox.Empty(9, 3)
 		options.Snapshot.Topics = []state.Topic{withOverride(liveTopic("orders", 20*mb, o.replicas), state.MinISRConfig, o.minISR)}
 		options.Before43 = o.before43
+		if o.lag > 0 {
+			simulated(options)
+			options.MetadataLag = o.lag
+		}
 	})
 	d := desiredState(mb)
 	for _, id := range o.dead {
@@ -110,6 +117,21 @@ func TestWritesComeBackFirstAfterLogDirsHaveFailed(t *testing.T) {
 	l.expectDone(l.plan(d))
 	l.expectRepaired(o, d)
 	l.expectMessage("All partitions accept writes again. 1 copy is left")
+}
+
+func TestBothStagesFinishIfBrokersAreBehind(t *testing.T) {
+	t.Parallel()
+	twoOfThreeDead.onEachVersion(t, func(t *testing.T, o outage) {
+		synctest.Test(t, func(t *testing.T) {
+			o.lag = longLag
+			l, d := o.start(t)
+			l.passTime(2 * longLag)
+			l.expectDone(l.plan(d))
+			l.expectNoBlame()
+			l.passTime(2 * longLag)
+			l.expectRepaired(o, d)
+		})
+	})
 }
 
 func TestTheSecondStageStartsWithItsThrottle(t *testing.T) {

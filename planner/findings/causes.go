@@ -41,9 +41,6 @@ func Triage(d *config.Desired, s *state.Snapshot) (causes, others []Finding) {
 				return tp.Topic == f.Topic() && len(p.OutOfSync()) == 0
 			})
 		}
-		if f.risk != nil {
-			f.Remedies = f.risk.spreadRemedies()
-		}
 		if !isCause(&f) {
 			others = append(others, f)
 			continue
@@ -53,6 +50,7 @@ func Triage(d *config.Desired, s *state.Snapshot) (causes, others []Finding) {
 	}
 	slices.SortStableFunc(causes, func(a, b Finding) int { return slices.Compare(h.weight(c, &b), h.weight(c, &a)) })
 	h.adviseLowerMinISR(d, s, causes)
+	adviseSpread(d, others)
 	controller, _ := MissingController(s.Unread)
 	return slices.Concat(controller, causes, MissingVoters(s)), others
 }

@@ -18,25 +18,41 @@ import (
 // This file has the remedy for undeclared topics that are in too few racks or sites. A repair leaves them like that if
 // a rack has no live broker. No plan and no drift report shows it afterwards, because such topics have no rack rule.
 
-// spreadRemedies returns the declaration that spreads the undeclared topics at risk, or nil if it would move none.
-func (r *failureRisk) spreadRemedies() []diag.Remedy {
+// adviseSpread adds the declaration that spreads all undeclared topics at risk to the first finding that it helps.
+func adviseSpread(d *config.Desired, found []Finding) {
+	var first *Finding
+	var topics []string
+	for i := range found {
+		if risk := found[i].risk; risk != nil {
+			topics = append(topics, risk.topicsToSpread()...)
+		}
+		if first == nil && len(topics) > 0 {
+			first = &found[i]
+		}
+	}
+	if first == nil {
+		return
+	}
+	topics = lists.SortedUnique(topics)
+	quoted := strings.Join(lists.Map(topics, strconv.Quote), ", ")
+	const block = "defaults %q {\n  topics     = [%s]\n  undeclared = true\n  replicas { rack_spread = \"even\" }\n}"
+	first.Remedies = append(first.Remedies, diag.Remedy{
+		Purpose: "To spread the undeclared topics",
+		Declare: fmt.Sprintf(block, unusedDefaultsName(d, "spread"), quoted),
+		Command: phrase.ApplyCommand.With(phrase.TargetFlags(lists.Map(topics, plans.TopicAddress))...),
+	})
+}
+
+// topicsToSpread returns the undeclared topics at risk whose replicas an even spread would move.
+func (r *failureRisk) topicsToSpread() []string {
 	if r.noun == "broker" {
 		return nil
 	}
-	d, sizes := r.cluster.config, r.usableBrokersByDomain()
+	sizes := r.usableBrokersByDomain()
 	uneven := lists.Filter(r.exposed[r.effect], func(e exposure) bool {
 		return r.canSpread(r.cluster.snapshot.Partition(e.TopicPartition), sizes)
 	})
-	topics := lists.Filter(exposedTopics(uneven), func(name string) bool { return lacksRackRule(d, name) })
-	if len(topics) == 0 {
-		return nil
-	}
-	const block = "defaults %q {\n  topics     = [%s]\n  undeclared = true\n  replicas { rack_spread = \"even\" }\n}"
-	return []diag.Remedy{{
-		Purpose: "To spread the undeclared topics",
-		Declare: fmt.Sprintf(block, unusedDefaultsName(d, "spread"), strings.Join(lists.Map(topics, strconv.Quote), ", ")),
-		Command: phrase.ApplyCommand.With(phrase.TargetFlags(lists.Map(topics, plans.TopicAddress))...),
-	}}
+	return lists.Filter(exposedTopics(uneven), func(name string) bool { return lacksRackRule(r.cluster.config, name) })
 }
 
 // canSpread reports whether a healthy partition has at least two more replicas in one domain than in another domain

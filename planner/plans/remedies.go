@@ -80,8 +80,9 @@ func CancelForeignMoves(s *state.Snapshot, moves ...state.TopicPartition) []diag
 }
 
 // ReplaceForeignMoves returns the remedy that submits the given moves over the running moves of their partitions, which
-// keeps the copies that those have made. The throttle is in bytes per second, or 0 for none.
-func ReplaceForeignMoves(moves []Move, throttle int64) diag.Remedy {
+// keeps the copies that those have made. It has no --throttle, with which Kafka's tool fails if a replica's broker is
+// down.
+func ReplaceForeignMoves(moves []Move) diag.Remedy {
 	file := ReassignmentFile{Version: 1}
 	for _, m := range moves {
 		moved := ReassignedPartition{Topic: m.Topic, Partition: m.Partition, Replicas: m.After}
@@ -89,11 +90,8 @@ func ReplaceForeignMoves(moves []Move, throttle int64) diag.Remedy {
 	}
 	input, _ := json.Marshal(file) // Strings and numbers always encode.
 	args := []string{"--execute", "--additional", "--reassignment-json-file", "/dev/stdin"}
-	if throttle > 0 {
-		args = append(args, "--throttle", fmt.Sprint(throttle))
-	}
 	return diag.Remedy{
-		Purpose: "To replace those moves",
+		Purpose: "To replace those moves, without a throttle",
 		Command: phrase.KafkaTool("kafka-reassign-partitions", args...),
 		Input:   string(input),
 	}

@@ -45,14 +45,14 @@ func (k *Reassign) findStuckMoves() stuckMoves {
 	if len(repairs) > 0 {
 		stuck.blocker = event.ClusterBlocker("foreign_move", event.NoBroker, "A cancel would drop replicas that are in sync.",
 			"moves that are not in the journal wait for lost replicas of %s", phrase.List("%s", partitions)).
-			With(plans.ReplaceForeignMoves(repairs, k.job.Limits.BytesPerSecond)).LastingIf(true)
+			With(plans.ReplaceForeignMoves(repairs)).LastingIf(true)
 	}
 	return stuck
 }
 
 func (k *Reassign) awaitsStuckMove(m *move) bool {
 	p := k.session.View.Partition(m.Partition())
-	if p == nil || len(p.Adding) == 0 || k.session.OwnsMove(m.Partition()) {
+	if p == nil || len(p.Adding) == 0 || k.session.View.Ending[m.Partition()] || k.session.OwnsMove(m.Partition()) {
 		return false
 	}
 	isLost := func(id state.BrokerID) bool { return k.health.IsLost(p, id) }
