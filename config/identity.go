@@ -55,7 +55,8 @@ func (all Identities) Match(own Identity, other Identities) (Identity, bool) {
 	areOnlyBlocks := len(all) == 1 && len(other) == 1
 	for _, block := range other {
 		_, isTaken := all.WithID(block.ID)
-		if !isTaken && own.CouldBe(block) && (block.Label == own.Label || areOnlyBlocks) {
+		isCounterpart := block.Label == own.Label || areOnlyBlocks
+		if !isTaken && own.CouldBe(block) && isCounterpart {
 			return block, true
 		}
 	}

@@ -61,7 +61,8 @@ func SameValue(key *state.ValueKey, a, b *string) bool {
 	}
 	first, errA := topicconfig.Canonical(key.Type, *a)
 	second, errB := topicconfig.Canonical(key.Type, *b)
-	return *a == *b || (errA == nil && errB == nil && first == second)
+	areValid := errA == nil && errB == nil
+	return *a == *b || (areValid && first == second)
 }
 
 // readValues reads the blocks of all kinds of plain values, and sorts them by entity. It leaves out the blocks

@@ -15,7 +15,13 @@ type IgnoredWarnings map[string][]string
 // Has reports whether a warning is turned off. The topic is "" if the warning is not about one.
 func (ignored IgnoredWarnings) Has(code, topic string) bool {
 	globs, isListed := ignored[code]
-	return isListed && (globs == nil || (topic != "" && wildcard.MatchAny(globs, topic)))
+	switch {
+	case !isListed:
+		return false
+	case globs == nil: // The warning is turned off everywhere.
+		return true
+	}
+	return topic != "" && wildcard.MatchAny(globs, topic)
 }
 
 // readIgnoredWarnings reads the ignore_warning blocks.

@@ -57,7 +57,8 @@ func cannotWait(c *clusterModel, t *topicModel, p *state.Partition) bool {
 	isFull := func(id state.BrokerID) bool {
 		disk := c.forecast().LogDir(id, p.LogDirs.On(id))
 		isNearlyFull := disk != nil && disk.Capacity-disk.Used < state.DiskReserve(disk.Capacity)
-		return c.broker(id).Alive && p.Size.Bytes > 0 && (isNearlyFull || spaceNeededSoon(c, id) > 0)
+		freesSpace := c.broker(id).Alive && p.Size.Bytes > 0
+		return freesSpace && (isNearlyFull || spaceNeededSoon(c, id) > 0)
 	}
 	onlineAfter := c.countOnline(p, state.Without(after, added)) + len(added)
 	restoresWrites := needOf(c, t, p, c.countOnline(p, before), onlineAfter).Unwritable

@@ -100,7 +100,11 @@ func (a ACL) Overlaps(b ACL) bool {
 		return x.Allows(y.Operation, x.Resource)
 	}
 	samePrincipal := a.Principal == b.Principal || a.Principal == AnyUser || b.Principal == AnyUser
-	return samePrincipal && (a.Covers(b.Resource) || b.Covers(a.Resource)) && (includes(a, b) || includes(b, a))
+	if !samePrincipal {
+		return false
+	}
+	shareAResource := a.Covers(b.Resource) || b.Covers(a.Resource)
+	return shareAResource && (includes(a, b) || includes(b, a))
 }
 
 // Glob returns the resource's name, followed by * if the name is a prefix.

@@ -86,7 +86,8 @@ func (q *quota) onRamp(now time.Time, want demand) float64 {
 func (q *quota) isUrgent(value float64, want demand) bool {
 	isCut := (want.paused || want.cutAt.After(q.writtenAt)) && value < q.value && q.isWorthWriting(value, want)
 	isFarOff := q.value > 1.5*value || q.value-want.live < (value-want.live)/2
-	return q.value < want.lowest() || isCut || (isFarOff && !want.ramping)
+	wouldNotEnd := q.value < want.lowest()
+	return wouldNotEnd || isCut || (isFarOff && !want.ramping)
 }
 
 // isWorthWriting reports whether a new value differs enough from the present one. The rate of live writes

@@ -36,7 +36,8 @@ func diagnoseAccess(c *cluster, p *plans.Plan) []Finding {
 func firstACLs(c *cluster, t *plans.AccessTransition) []Finding {
 	mayBeOpen := t.SeemsOpen || len(c.live.ACLs()) == 0
 	closed := lists.Filter(t.Resources, func(r state.Resource) bool {
-		return len(t.Before.On(r)) == 0 && exists(c.snapshot, r) && (mayBeOpen || exists(c.live, r))
+		getsFirstACL := len(t.Before.On(r)) == 0 && exists(c.snapshot, r)
+		return getsFirstACL && (mayBeOpen || exists(c.live, r))
 	})
 	if len(closed) == 0 {
 		return nil
@@ -52,7 +53,8 @@ func firstACLs(c *cluster, t *plans.AccessTransition) []Finding {
 // lastACLs names the resources that lose their last ACL. If the cluster allows access by default, anybody can use them.
 func lastACLs(c *cluster, t *plans.AccessTransition) []Finding {
 	opened := lists.Filter(t.Resources, func(r state.Resource) bool {
-		return len(t.After.On(r)) == 0 && exists(c.snapshot, r) && (r.Kind != state.OnGroup || t.SeemsOpen)
+		losesLastACL := len(t.After.On(r)) == 0 && exists(c.snapshot, r)
+		return losesLastACL && (r.Kind != state.OnGroup || t.SeemsOpen)
 	})
 	if len(opened) == 0 {
 		return nil

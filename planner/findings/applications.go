@@ -75,7 +75,8 @@ func newUsage(d *config.Desired, s *state.Snapshot, acls []state.ACL) *Usage {
 func namedGroups(acls []state.ACL) map[string][]string {
 	groups := map[string][]string{}
 	for _, acl := range acls {
-		if acl.Kind == state.OnGroup && !acl.Deny && (acl.Operation == state.OpRead || acl.Operation == state.OpAll) {
+		allowsReads := !acl.Deny && (acl.Operation == state.OpRead || acl.Operation == state.OpAll)
+		if acl.Kind == state.OnGroup && allowsReads {
 			groups[acl.Principal] = append(groups[acl.Principal], strings.TrimSuffix(acl.Name, "-"))
 		}
 	}

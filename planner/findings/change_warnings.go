@@ -181,7 +181,8 @@ func harmToOwner(t *topicChange) {
 	var harm []string
 	attribute := "config." + state.CleanupPolicy
 	isNew := t.Action == plans.Create
-	if t.grows() || (isNew && kind.SinglePartition && t.Partitions.After > 1) {
+	startsWithTooMany := isNew && kind.SinglePartition && t.Partitions.After > 1
+	if t.grows() || startsWithTooMany {
 		harm = append(harm, kind.MorePartitions, partitionsStay)
 		attribute = "partitions"
 	}

@@ -42,7 +42,8 @@ func UnreadForPlan(d *config.Desired, s *state.Snapshot, p *plans.Plan) []Findin
 			hasError := slices.ContainsFunc(d.Principals, func(b config.Principal) bool {
 				return p.Scope.Has(plans.AccessAddress(config.Grantee{Principal: b.Name}))
 			})
-			return needs&diag.ACLs != 0 && !hasError && (!d.Cluster.Hosted || !u.Cause.IsDenial())
+			isHiddenByHost := d.Cluster.Hosted && u.Cause.IsDenial()
+			return needs&diag.ACLs != 0 && !hasError && !isHiddenByHost
 		case state.PartGroups:
 			return needs&diag.Groups != 0 || len(p.Access) > 0
 		case state.PartGroupOffsets, state.PartGroupMembers:

@@ -107,7 +107,8 @@ func (m *model) hasOneReplicaPerRack(t *topic) bool {
 	isLoose := func(b Bound) bool { return b.Min != b.Max || b.Max > 1 }
 	for i := range t.partitions {
 		p := &t.partitions[i]
-		if len(p.Lost) > 0 || p.Urgent || (p.bounds != nil && slices.ContainsFunc(p.bounds[:m.rackCount], isLoose)) {
+		hasLooseBound := p.bounds != nil && slices.ContainsFunc(p.bounds[:m.rackCount], isLoose)
+		if len(p.Lost) > 0 || p.Urgent || hasLooseBound {
 			return false
 		}
 	}
@@ -137,7 +138,8 @@ func (s *spreader) prepare(t *topic) {
 			// The partition is already on all eligible brokers, so none of its replicas can move.
 			continue
 		}
-		if (t.mustBeEven || p.arrivals() > 0) && (s.smallest == nil || p.Size < s.smallest.Size) {
+		isSmallestSoFar := s.smallest == nil || p.Size < s.smallest.Size
+		if isSmallestSoFar && (t.mustBeEven || p.arrivals() > 0) {
 			s.smallest = p
 		}
 		s.enqueueAll(p)

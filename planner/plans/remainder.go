@@ -52,7 +52,11 @@ func (p *Plan) Remainder(live *state.Snapshot) []Unmet {
 // isGoneFrom reports whether the change's topic was deleted, even if a new topic has the same name.
 func (c *Change) isGoneFrom(live *state.Snapshot) bool {
 	t := live.Topic(c.Topic)
-	return t == nil || (t.ID != "" && c.TopicID != "" && t.ID != c.TopicID)
+	if t == nil {
+		return true
+	}
+	areIDsKnown := t.ID != "" && c.TopicID != ""
+	return areIDsKnown && t.ID != c.TopicID
 }
 
 // asksForTopic reports whether the request needs the topic of an edit to exist. A drain or the balance does not.

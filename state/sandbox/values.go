@@ -143,7 +143,8 @@ func matchesQuota(filter *kmsg.DescribeClientQuotasRequest, entity state.QuotaEn
 		name, has := entity[quotaParts[wanted.EntityType]]
 		hasWantedName := name != nil && wanted.Match != nil && *name == *wanted.Match
 		isOther := wanted.MatchType == kmsg.QuotasMatchTypeExact && !hasWantedName
-		if !has || isOther || (wanted.MatchType == kmsg.QuotasMatchTypeDefault && name != nil) {
+		isNotTheDefault := wanted.MatchType == kmsg.QuotasMatchTypeDefault && name != nil
+		if !has || isOther || isNotTheDefault {
 			return false
 		}
 	}

@@ -128,7 +128,8 @@ func Postponed(c journal.Cursor, parts []apply.Left) (after journal.Cursor, isKn
 	isKnown = true
 	for _, open := range c.Open {
 		i := slices.IndexFunc(parts, func(part apply.Left) bool { return canWaitFor(open, part) })
-		if !open.Started || (i < 0 && len(open.Awaits) == 0) {
+		waits := i >= 0 || len(open.Awaits) > 0
+		if !open.Started || !waits {
 			others.Open = append(others.Open, open)
 			continue
 		}
@@ -149,7 +150,8 @@ func Postponed(c journal.Cursor, parts []apply.Left) (after journal.Cursor, isKn
 // can cause any part that is about partitions or log dirs.
 func canWaitFor(open journal.OpenChange, part apply.Left) bool {
 	isMove := len(part.Partitions) > 0 || part.Address.IsBroker()
-	return open.Address == part.Address || (isMove && open.CanMove() && topicOf(open.Key) == "")
+	canCauseAnyMove := open.CanMove() && topicOf(open.Key) == ""
+	return open.Address == part.Address || (isMove && canCauseAnyMove)
 }
 
 // Cancelled returns the cursor to save after `ballast cancel`, and the keys of the changes that were copying replicas.

@@ -44,7 +44,10 @@ func GateWithPause(
 // SlowedByPause returns a blocker for a task in progress that the pause slows, and otherwise nil.
 func SlowedByPause(s *session.Session, job *step.Job, t *step.Task) *event.Blocker {
 	_, copies := t.Kind.(step.Copier)
-	if s.Pause != nil && copies && (t.DirMove != nil || isSlowed(s, job, t.Partition())) {
+	if s.Pause == nil || !copies {
+		return nil
+	}
+	if t.DirMove != nil || isSlowed(s, job, t.Partition()) {
 		return pauseBlocker(s)
 	}
 	return nil

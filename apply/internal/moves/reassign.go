@@ -205,7 +205,10 @@ func (k *Reassign) isRunning(t *step.Task, p *state.Partition) bool {
 // earlier moves, the replica order does not matter.
 func (k *Reassign) hasArrived(t *step.Task, p *state.Partition) bool {
 	onlyWaits := t.Step == nil || (slices.Equal(t.Move.Before, t.Move.After) && startedByBallast(k.session, t))
-	return p.IsOn(t.Move.After) || (onlyWaits && !p.InFlight() && state.SameSet(p.Replicas, t.Move.After))
+	if p.IsOn(t.Move.After) {
+		return true
+	}
+	return onlyWaits && !p.InFlight() && state.SameSet(p.Replicas, t.Move.After)
 }
 
 // Read measures the copies and the write delay, and rechecks the moves that the write guard has blocked.

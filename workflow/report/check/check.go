@@ -153,7 +153,8 @@ func newBrokers(s *state.Snapshot, declared []config.Broker) brokers {
 	for _, b := range s.Brokers {
 		known := broker{rack: b.Rack, alive: b.Alive}
 		u, isUnread := s.FindUnread(state.PartLogDirs, strconv.Itoa(int(b.ID)))
-		if isUnread && (u.Cause.IsConnectionFailure() || u.Cause == state.CauseDown || u.Cause == "") {
+		hasNoReply := u.Cause.IsConnectionFailure() || u.Cause == state.CauseDown || u.Cause == ""
+		if isUnread && hasNoReply {
 			known.noAnswer = &u
 		}
 		all[b.ID] = known

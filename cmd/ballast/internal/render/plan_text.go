@@ -104,7 +104,8 @@ func writeChanges(t *layout.Writer, list []plans.Change) {
 		alike[kind]++
 		isExample := alike[kind] <= layout.FoldSimilar && shown < layout.FoldTopics
 		isLargest := shown < largestTopics && copiedBytes(c.Assignments) > 0
-		if t.Full || (c.Action == plans.Update && (!folds || isExample || isLargest)) {
+		hasRoom := !folds || isExample || isLargest
+		if t.Full || (c.Action == plans.Update && hasRoom) {
 			shown++
 			writeChange(t, c, nil, folds)
 		} else {
