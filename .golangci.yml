@@ -1,4 +1,4 @@
-# Each linter here finds bugs. None is about taste. `make lint` runs them.
+# Each linter here finds bugs, except lll. `make lint` runs them.
 version: "2"
 
 linters:
@@ -11,7 +11,11 @@ linters:
     - errcheck      # an ignored error; write `_ =` if you mean it
     - exhaustive    # a switch that misses a new kind of step, event or record
     - durationcheck # a duration multiplied by a duration: a timeout of years
+    - lll           # a line with too many thoughts: name a condition, or split the function
   settings:
+    lll:
+      line-length: 120
+      tab-width: 1
     exhaustive:
       default-signifies-exhaustive: true
       ignore-types: # of libraries: ballast uses a few of their values
@@ -30,7 +34,9 @@ linters:
     presets: [std-error-handling] # errors of Close, Remove and printing
     rules:
       - path: _test\.go
-        linters: [errcheck, exhaustive]
+        linters: [errcheck, exhaustive, lll]
+      - source: 'https?://\S{40}|`json:"' # A long URL and a struct tag cannot be split.
+        linters: [lll]
 
 formatters:
   enable: [gofmt]
