@@ -143,3 +143,18 @@ func TestWaitingForZooKeeperBlocksOnlyOneThreadOfTheBrokers(t *testing.T) {
 		}
 	})
 }
+
+func TestAControllerThatHangsWhileItWaitsForZooKeeperIsNamed(t *testing.T) {
+	t.Parallel()
+	onRemote(t, scene{}, func(r *remote) {
+		r.killZooKeeper()
+		// The metadata names broker 1 as the controller.
+		time.AfterFunc(time.Second, func() {
+			r.InjectFault(sandbox.Fault{Key: sandbox.AnyKey, Brokers: []state.BrokerID{1}, Delay: time.Hour})
+		})
+		o := r.run("drift")
+		if o.code != exitError || o.took > 30*time.Second || !strings.Contains(o.errOut, "No controller answers") {
+			t.Errorf("want exit 1 within 30s, and the controller:\n%s", o)
+		}
+	})
+}

@@ -39,7 +39,7 @@ func MissingController(unread []state.Unread) (found []Finding, others []state.U
 	}
 	moves, _ := s.FindUnread(state.PartReassignments, "")
 	if address, isKnown := strings.CutPrefix(moves.Reason, state.ErrNoController.Error()+": "); isKnown {
-		f.Detail += "\nThe last controller: " + phrase.Safe(address)
+		f.Detail += "\nThe last controller: " + phrase.Safe(address) + "."
 	}
 	others = lists.Filter(unread, func(u state.Unread) bool {
 		return u.What != state.PartReassignments && u.Reason != state.ErrNoController.Error()

@@ -143,33 +143,35 @@ func (c *Client) checkZooKeeper(ctx context.Context, topics []state.Topic) error
 	resources := lists.Map(topics[:min(len(topics), probedTopics)], func(t state.Topic) state.ConfigResource {
 		return state.ConfigResource{Type: state.TopicResource, Name: t.Name}
 	})
-	probe := func() (any, error) {
-		c.readConfigsFromController(context.WithoutCancel(ctx), resources)
-		return nil, nil
-	}
+	probe := func() (any, error) { return nil, c.probeZooKeeper(context.WithoutCancel(ctx), resources) }
 	return c.unlessJustMissed(ctx, func(ctx context.Context) error {
 		ctx, cancel := context.WithTimeout(ctx, cmp.Or(time.Duration(c.controllerLimit.Load()), c.readTimeout()))
 		defer cancel()
 		select {
-		case <-c.zooKeeperProbe.DoChan("", probe):
-			return nil
+		case result := <-c.zooKeeperProbe.DoChan("", probe):
+			return result.Err
 		case <-ctx.Done():
 			return state.ErrNoController
 		}
 	})
 }
 
-// readConfigsFromController makes the controller read topic configs from ZooKeeper. It returns once that read has
-// ended, in whichever way.
-func (c *Client) readConfigsFromController(ctx context.Context, topics []state.ConfigResource) {
+// probeZooKeeper makes the controller read topic configs from ZooKeeper, and waits for its answer. It returns a
+// deadControllerError if the controller stops answering altogether, as it does once all of its threads wait for
+// ZooKeeper. Other failures say nothing about ZooKeeper, and give nil.
+func (c *Client) probeZooKeeper(ctx context.Context, topics []state.ConfigResource) error {
 	const patience = 30 * time.Minute
 	_, id, err := c.liveBrokers(ctx)
 	controller := c.brokers.withID(id)
 	if err != nil || controller == nil {
-		return
+		return nil
 	}
 	from := func(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
 		return controller.Read(ctx, req, patience)
 	}
-	_, _ = describeConfigs(ctx, from, topics, []string{state.MinISRConfig})
+	_, err = describeConfigs(ctx, from, topics, []string{state.MinISRConfig})
+	if state.CauseOf(err).IsConnectionFailure() {
+		return deadControllerError{err}
+	}
+	return nil
 }
