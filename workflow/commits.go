@@ -182,7 +182,7 @@ func renamedCursor(
 
 func (m *mergeRun) labelIsTaken(by string) error {
 	return diag.Fail("Another configuration has the label "+phrase.Quote(m.ws.Loaded.Desired.Cluster.Name),
-		"On this Kafka cluster, that label belongs to %s. Nothing was written. "+
+		"On this Kafka cluster, that label belongs to %s. Nothing was applied. "+
 			"If this is a rerun of an old job, you can ignore this error.\n"+
 			"If the directory has moved here, commit it exactly as it was applied last, and run this job again.\n"+
 			"Otherwise, give this cluster block another label. Then pass the last commit that was applied:\n  %s",
@@ -233,16 +233,16 @@ func (m *mergeRun) readBase(ctx context.Context) (merge.Versions, error) {
 		parent, isFirstMerge := commitBeforeCluster(ctx, m.history)
 		if !isFirstMerge {
 			return nil, diag.Fail("The journal does not say which commit was applied last",
-				"No job has applied a merge for this cluster block, or the journal was lost. Nothing was written.\n"+
+				"No job has applied a merge for this cluster block, or the journal was lost. Nothing was applied.\n"+
 					"Pass the last commit that was applied. In a CI workflow, use the input `since`. "+
-					"With HEAD, nothing is applied:\n  %s", m.suggestSince("COMMIT"))
+					"With HEAD, the job only lists the drift:\n  %s", m.suggestSince("COMMIT"))
 		}
 		m.options.Since = parent
 	}
 	first, err := m.readStart(ctx)
 	if errors.Is(err, merge.ErrUnusableCommit) {
 		return nil, diag.Fail("Cannot compare with the commit that was applied last",
-			"Nothing was written, because %v.\nPass another commit with -since, or %s", err, m.adviseFreshStart())
+			"Nothing was applied, because %v.\nPass another commit with -since, or %s", err, m.adviseFreshStart())
 	} else if err != nil {
 		return nil, err
 	}

@@ -65,7 +65,8 @@ func (f ConnectFlags) clusterBlock(dir, id string) config.Cluster {
 // block with errors, because the connection could then be unencrypted by mistake.
 func connectionOptions(f ConnectFlags, block config.Cluster) (o kafka.Options, err error) {
 	if block.Broken {
-		return o, diag.Fail("The cluster block has errors", "Correct them before connecting. `ballast validate` lists them.")
+		return o, diag.Fail("The cluster block has errors",
+			"ballast cannot connect. Fix the block's errors, and set each environment variable that it reads.")
 	}
 	// An embedded cluster is local, so it needs no authentication and no proxy.
 	if !f.Embedded {

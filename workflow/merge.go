@@ -112,7 +112,8 @@ func planMerge(ctx context.Context, ws *workspace, o mergeOptions) (Planned, *me
 	defer h.Close()
 	if len(merge.SharedErrors(ws.Loaded)) > 0 {
 		advice := diag.Fail("No merge is applied while the top folder has errors",
-			"Nothing was written. Merge a fix: its run also applies all that was merged meanwhile.")
+			"Nothing was written. Merge a fix, or set the environment variable if one is missing. "+
+				"The next job also applies all that was merged meanwhile.")
 		return Planned{Plan: planner.Errored(options, []diag.Diagnostic{diag.FromError(advice, "head_unreadable")})}, nil
 	}
 	m := &mergeRun{ws: ws, options: o, history: h}

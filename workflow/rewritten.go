@@ -31,7 +31,7 @@ func (m *mergeRun) continueInOtherHistory(ctx context.Context, c journal.Cursor,
 	}
 	stop := func(advice string) error {
 		return diag.Fail("Cannot compare with the commit that was applied last",
-			"Nothing was written, because %v. If this is a rerun of an old job, you can ignore this error.\n%s",
+			"Nothing was applied, because %v. If this is a rerun of an old job, you can ignore this error.\n%s",
 			why, advice)
 	}
 	// Do not suggest the commit with the same files if the head has a later applied commit. In that case, the

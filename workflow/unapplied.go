@@ -46,7 +46,7 @@ func readSkipped(ctx context.Context, h *git.History, j *journal.Journal, base m
 	defer stop(nil)
 	j.OnPreempt(reading, func(by journal.Holder) {
 		stop(diag.Fail("This job has given its lock to "+phrase.Safe(by.String()),
-			"Nothing was written. The next job applies the merged changes."))
+			"Nothing was applied. The next job applies the merged changes."))
 	})
 	// An unreviewed commit can be very slow to evaluate. The limit grows with the work for the base and the head.
 	const timesOwnWork, minWork = 30, 10
@@ -152,7 +152,7 @@ func (r *applyRun) checkCheckout(ctx context.Context, isConfirmed bool) error {
 		d.Detail += " --unshallow"
 	case !isConfirmed && !onlyBrokers:
 		return diag.Fail(d.Summary,
-			"Nothing was written. %s\nTo apply these files anyway, run the command again without -auto-approve.",
+			"Nothing was applied. %s\nTo apply these files anyway, run the command again without -auto-approve.",
 			d.Detail)
 	}
 	r.ws.show(d)

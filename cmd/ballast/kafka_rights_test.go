@@ -152,7 +152,7 @@ absent_topic "retired" {}
 	}
 	for _, r := range of("apply") {
 		revoke(r)
-		says(r, exitError, []string{"apply", "-auto-approve"}, "Nothing was written", "--operation "+r.operation+" --"+r.kind)
+		says(r, exitError, []string{"apply", "-auto-approve"}, "Nothing was applied", "--operation "+r.operation+" --"+r.kind)
 		grant(r)
 	}
 	if snap, err := s.client.Snapshot(t.Context()); err != nil || len(snap.Topic("orders").Partitions) != 2 || snap.Topic("payments") != nil || snap.Topic("retired") == nil {

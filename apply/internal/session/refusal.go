@@ -28,7 +28,7 @@ func (r *Refusal) Error() string {
 	for _, item := range r.Items {
 		fmt.Fprintf(&b, "\n  %s", item)
 	}
-	return strings.TrimSpace(b.String() + "\nNothing was written. " + r.Next)
+	return strings.TrimSpace(b.String() + "\nNothing was applied. " + r.Next)
 }
 
 // PlanAgain is the advice for a plan that no longer fits the cluster.

@@ -43,7 +43,7 @@ func TestACommentShowsChangesThenDataLossThenWarnings(t *testing.T) {
 	inOrder(t, comment(t, sample()), "<!-- ballast-plan abc prod -->\n### ", ": deletes data, create topic audit, delete topic old, change 2 topics",
 		"| **delete** | <code>old</code>", "| change | <code>orders</code>", "| create | <code>audit</code>",
 		"**Deletes data:** Topic &#34;old&#34;", "**Deletes data:** Topic &#34;users&#34;", "**Warning:** Topic &#34;orders&#34;", "**Warning:** Broker 4 is dead",
-		"<details>", "</details>", "<sub>Age of the state: 12 hours</sub>\n")
+		"<details>", "</details>", "<sub>Age of the cluster data in this plan: 12 hours</sub>\n")
 }
 
 func TestNothingInACommentIsMarkup(t *testing.T) {
@@ -102,7 +102,7 @@ func TestACommentStaysShortWhateverThePlan(t *testing.T) {
 func TestOnlyOneLineOfACommentDependsOnTheTime(t *testing.T) {
 	taken := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
 	var first string
-	for after, want := range map[time.Duration]string{0: "now", time.Hour: "1 hour", 47 * time.Hour: "1 day", 72 * time.Hour: "3 days", -time.Hour: "1 hour ahead"} {
+	for after, want := range map[time.Duration]string{0: "less than a minute", time.Hour: "1 hour", 47 * time.Hour: "1 day", 72 * time.Hour: "3 days", -time.Hour: "1 hour ahead"} {
 		var b strings.Builder
 		if err := Markdown(&b, sample(), taken.Add(after)); err != nil {
 			t.Fatal(err)

@@ -167,14 +167,17 @@ func truncateTo(length int, message string) string {
 	return string(text)
 }
 
-// agePrefix is the prefix of the line that shows the age of the cluster's state. Leave out this line to compare
+// agePrefix is the prefix of the line that shows how long ago the cluster was read. Leave out this line to compare
 // two comments.
-const agePrefix = "<sub>Age of the state: "
+const agePrefix = "<sub>Age of the cluster data in this plan: "
 
 func ageLine(takenAt string, now time.Time) string {
 	taken, err := time.Parse(time.RFC3339Nano, takenAt)
 	if err != nil || taken.IsZero() {
 		return ""
+	}
+	if now.Sub(taken).Abs() < time.Minute {
+		return agePrefix + "less than a minute</sub>\n"
 	}
 	return agePrefix + strings.TrimSpace(humanize.RelTime(taken, now, "", "ahead of this machine's clock")) + "</sub>\n"
 }

@@ -134,9 +134,32 @@ func planTitle(p *plans.Plan) string {
 		return strings.Join(parts, ", ")
 	}
 	if len(keys) > 0 {
-		return "change " + phrase.Count(len(keys), "setting")
+		return keyWords(keys)
 	}
 	return "no changes"
+}
+
+// keyWords counts what a pull request edits, such as "declare 3 topics, change 1 setting".
+func keyWords(keys []plans.KeyChange) string {
+	var declared, absent, removed, settings int
+	for _, k := range keys {
+		switch {
+		case k.Field != plans.FieldExists:
+			settings++
+		case k.After == plans.Present:
+			declared++
+		case k.After == plans.Absent:
+			absent++
+		default:
+			removed++
+		}
+	}
+	return strings.Join(NonEmpty(
+		CountIfAny("declare %s", declared, "topic"),
+		CountIfAny("declare %s absent", absent, "topic"),
+		CountIfAny("stop declaring %s", removed, "topic"),
+		CountIfAny("change %s", settings, "setting"),
+	), ", ")
 }
 
 // reviewWarningWords returns the warnings that belong in a title. A pull request can cause these warnings even if it

@@ -44,12 +44,12 @@ func summary(p *plans.Plan, withWork bool) string {
 	case p.LeavesLostReplicas():
 		line = "Plan: no lost replica can be repaired now. Read the warning about disk space."
 	case slices.ContainsFunc(p.ReviewedKeys(), func(k plans.KeyChange) bool { return k.Loss != "" }):
-		line = "Plan: change " + phrase.Count(len(shownKeys(p)), "setting") + ". The merge can delete data."
+		line = "Plan: " + keyWords(shownKeys(p)) + ". The merge can delete data."
 	case len(shownKeys(p)) > 0 && p.Cluster.TakenAt == "":
-		line = "Plan: change " + phrase.Count(len(shownKeys(p)), "setting") + "."
+		line = "Plan: " + keyWords(shownKeys(p)) + "."
 	case len(shownKeys(p)) > 0:
-		line = "Plan: change " + phrase.Count(len(shownKeys(p)), "setting") +
-			". The cluster already matched when it was read."
+		line = "Plan: no changes to the cluster, which already matched when it was read. " +
+			"The new files " + keyWords(shownKeys(p)) + "."
 	case len(changedBlocks(p)) > 0:
 		line = "Plan: " + blockWords(changedBlocks(p)) + ". The cluster does not change."
 	case len(p.Steps) > 0 && len(p.InFlight) > 0:

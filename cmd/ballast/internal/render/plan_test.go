@@ -360,17 +360,34 @@ func TestAPlanThatWaitsDoesNotClaimThatAllMatches(t *testing.T) {
 }
 
 func TestTheSummaryOfAnEmptyPlanSaysWhatWasCompared(t *testing.T) {
-	limited, read := plans.Scope{Limited: true}, plans.Cluster{TakenAt: "2026-01-01T00:00:00Z"}
+	limited := plans.Scope{Limited: true}
 	unread := []diag.Diagnostic{{Severity: diag.SeverityWarning, Code: plans.Unread}}
 	review := &plans.Review{Keys: []plans.KeyChange{{Key: plans.TopicKey("a", plans.FieldPartitions, ""), After: "2"}}}
 	for want, p := range map[string]*plans.Plan{
-		"No changes. No topics are declared.":                                   {},
-		"No changes.":                                                           {Scope: limited},
-		"No changes. 1 topic matches its declaration.":                          {Scope: limited, Summary: plans.Summary{TopicsUnchanged: 1}},
-		"No changes in the parts that could be read.":                           {Scope: limited, Diagnostics: unread},
-		"Plan: change 1 setting.":                                               {Review: review},
-		"Plan: change 1 setting. The cluster already matched when it was read.": {Review: review, Cluster: read},
+		"No changes. No topics are declared.":          {},
+		"No changes.":                                  {Scope: limited},
+		"No changes. 1 topic matches its declaration.": {Scope: limited, Summary: plans.Summary{TopicsUnchanged: 1}},
+		"No changes in the parts that could be read.":  {Scope: limited, Diagnostics: unread},
+		"Plan: change 1 setting.":                      {Review: review},
 	} {
+		if got := summary(p, false); got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}
+
+func TestAReviewThatChangesOnlyTheFilesCountsTopicsAndSettingsApart(t *testing.T) {
+	exists := func(topic, after string) plans.KeyChange {
+		return plans.KeyChange{Key: plans.TopicKey(topic, plans.FieldExists, ""), After: after}
+	}
+	partitions := plans.KeyChange{Key: plans.TopicKey("c", plans.FieldPartitions, ""), After: "2"}
+	for words, keys := range map[string][]plans.KeyChange{
+		"declare 2 topics":                         {exists("a", plans.Present), exists("b", plans.Present)},
+		"declare 1 topic absent":                   {exists("a", plans.Absent)},
+		"stop declaring 1 topic, change 1 setting": {exists("a", ""), partitions},
+	} {
+		p := &plans.Plan{Review: &plans.Review{Keys: keys}, Cluster: plans.Cluster{TakenAt: "2026-01-01T00:00:00Z"}}
+		want := "Plan: no changes to the cluster, which already matched when it was read. The new files " + words + "."
 		if got := summary(p, false); got != want {
 			t.Errorf("got %q, want %q", got, want)
 		}
