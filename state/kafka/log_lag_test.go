@@ -22,7 +22,7 @@ func TestANewJournalWaitsForBrokersThatAreBehind(t *testing.T) {
 		must(t, err)
 		defer l.Close()
 		must(t, l.Lock(t.Context(), []byte("us")))
-		must(t, l.Append(t.Context(), []byte("a record")))
+		must(t, l.Checkpoint(t.Context(), []byte("a record")))
 		if reports != 3 {
 			t.Errorf("the wait of 90 seconds was reported %d times, want 3", reports)
 		}
