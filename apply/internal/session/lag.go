@@ -52,6 +52,8 @@ type recentMove struct {
 	added, removed, after []state.BrokerID
 	// until is when brokers must have shown the end of the move.
 	until time.Time
+	// hasArrived is true once a view has shown the move as finished.
+	hasArrived bool
 }
 
 // noteMove notes that a move has been running until now, or is about to start.
@@ -108,11 +110,15 @@ func (s *Session) markEndingMoves(previous *View) {
 	isCopied := map[string]bool{} // The previous view can share the partitions of all other topics.
 	for tp, m := range s.recentMoves {
 		p := v.Partition(tp)
-		if p == nil || p.InFlight() || len(m.added) == 0 || !m.isShownBy(p) {
+		if p == nil || p.InFlight() {
 			continue
 		}
-		if len(m.removed) == 0 && state.CountWithout(m.added, p.ISR) == 0 {
-			delete(s.recentMoves, tp) // The metadata shows the end of the move.
+		if !m.hasArrived && m.isFinishedIn(p) {
+			m.hasArrived = true
+			m.until = v.At.Add(state.LagTimeout)
+			s.recentMoves[tp] = m
+		}
+		if len(m.added) == 0 || !m.isShownBy(p) || (m.hasArrived && len(m.removed) == 0) {
 			continue
 		}
 		if !isCopied[tp.Topic] {
@@ -125,6 +131,19 @@ func (s *Session) markEndingMoves(previous *View) {
 		p.Removing = m.removed
 		v.Ending[tp] = true
 	}
+}
+
+// ShowsStateBeforeMove reports whether the view lacks the result of a recent move that an earlier view has shown as
+// finished. The view then comes from a broker that is behind.
+func (s *Session) ShowsStateBeforeMove(tp state.TopicPartition) bool {
+	m, p := s.recentMoves[tp], s.View.Partition(tp)
+	return m.hasArrived && p != nil && !p.InFlight() && !state.SameSet(p.Replicas, m.after)
+}
+
+// isFinishedIn reports whether a partition that is not moving shows the end of the move. If the move only adds
+// replicas, nothing but the ISR shows that.
+func (m recentMove) isFinishedIn(p *state.Partition) bool {
+	return state.SameSet(p.Replicas, m.after) && (len(m.removed) > 0 || state.CountWithout(m.added, p.ISR) == 0)
 }
 
 // isShownBy reports whether a partition has both the old and the new replicas of the move.
