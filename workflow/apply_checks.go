@@ -50,7 +50,7 @@ func (r *applyRun) checkPlan() error {
 	p := r.Plan
 	if want := r.request.ExpectDigest; want != "" && want != p.Digest && want != r.digestAsDeclared() {
 		return diag.Fail("This is not the expected plan",
-			"The plan's digest is %s, but -expect-digest is %s.\nNothing was written. To review this plan: %s",
+			"The plan's digest is %s, but -expect-digest is %s.\nNothing was applied. To review this plan: %s",
 			p.Digest, phrase.Safe(want), r.ws.Suggest("plan", phrase.TargetFlags(p.Targets)...))
 	}
 	return apply.CheckPlan(p)
@@ -119,7 +119,7 @@ func (r *applyRun) checkDeclarationErrors() error {
 	}
 	r.ws.show(diags...)
 	return diag.Fail("The configuration for this plan has errors",
-		"Nothing was written. Fix the errors, and run the command again.")
+		"Nothing was applied. Fix the errors, and run the command again.")
 }
 
 // checkDeclared refuses a resumed plan that makes a change which the configuration does not declare. Otherwise
@@ -136,7 +136,7 @@ func (r *applyRun) checkDeclared() error {
 	}
 	if what := planner.Undeclared(d, p); what != "" {
 		return diag.Fail(name+what+", but the configuration does not",
-			"Nothing was written. To make a new plan: %s", r.ws.Suggest("plan"))
+			"Nothing was applied. To make a new plan: %s", r.ws.Suggest("plan"))
 	}
 	return nil
 }
@@ -161,7 +161,7 @@ func (r *applyRun) checkPolicies(snap *state.Snapshot) error {
 	r.ws.Options.Reporter.GroupedDiagnostics(r.ws.Loaded, diags)
 	if diag.HasErrors(diags) {
 		return diag.Fail("This plan violates your policies and cannot be applied",
-			"Nothing was written. Correct the configuration and plan again: %s", r.ws.withFlags(r.planAgain("FILE")))
+			"Nothing was applied. Correct the configuration and plan again: %s", r.ws.withFlags(r.planAgain("FILE")))
 	}
 	return nil
 }
@@ -174,7 +174,7 @@ func (r *applyRun) useJournalOfPlan() error {
 	differs := declared.Backend != ofPlan.Backend || declared.Topic != ofPlan.Topic
 	if len(r.ws.Loaded.Desired.Files) > 0 && differs {
 		return diag.Fail("The journal has moved since the plan was made",
-			"The plan uses %s, the configuration %s. Nothing was written. Plan again: %s",
+			"The plan uses %s, the configuration %s. Nothing was applied. Plan again: %s",
 			describeJournal(ofPlan), describeJournal(*declared), r.ws.withFlags(r.planAgain("FILE")))
 	}
 	declared.Backend = ofPlan.Backend

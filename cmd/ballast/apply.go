@@ -85,7 +85,13 @@ func runApply(c *cli.Context) error {
 		return endRefused(c, a.Plan, err)
 	}
 	reportErr := writeReport(c, a.Plan, a.Result, a.Notes, a.Unapplied)
-	return exitAfterWrites(c, a.Exit, printResult(c, a), a.Unrecorded, a.Unapplied, reportErr)
+	showedErrors := file == "" && !c.Bool("resume") // See showNewPlan.
+	code := codeAfterWrites(c, a.Exit, printResult(c, a.Result, showedErrors), a.Unrecorded, a.Unapplied, reportErr)
+	if a.Result.Exit == apply.ExitRefused {
+		return exit(code)
+	}
+	a.Result.Exit = code // A merge can end with another code than the run of its plan.
+	return exitWithResult(c, code, a.Result)
 }
 
 // applyRequest turns the flags into a request. The argument file is the PLAN_FILE, or "".
@@ -160,13 +166,14 @@ func endRefused(c *cli.Context, p *plans.Plan, reason error) error {
 	return exit(exitError)
 }
 
-// printResult prints how the run ended, if it has started.
-func printResult(c *cli.Context, a workflow.Applied) error {
-	result := a.Result
+// printResult prints how the run ended, if it has started. It does not repeat the plan's errors if they were shown.
+func printResult(c *cli.Context, result apply.Result, showedErrors bool) error {
 	if result.Exit == apply.ExitRefused {
 		return nil
 	}
-	if err := render.Result(c.App.Writer, result, textOptions(c)); err != nil {
+	o := textOptions(c)
+	o.ErrorsElsewhere = showedErrors
+	if err := render.Result(c.App.Writer, result, o); err != nil {
 		return err
 	}
 	if c.String("sandbox") != "" {

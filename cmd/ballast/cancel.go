@@ -58,7 +58,8 @@ func runCancel(c *cli.Context) error {
 	cancelled, err := cluster.MarkCancelledChanges(context.WithoutCancel(c.Context))
 	listed := render.CancelledChanges(c.App.ErrWriter, cancelled, textOptions(c))
 	cluster.WarnOfReturningLeaders(c.Context, result.Canceled)
-	return exitAfterWrites(c, result.Exit, printed, err, listed)
+	result.Exit = codeAfterWrites(c, result.Exit, printed, err, listed)
+	return exitWithResult(c, result.Exit, result)
 }
 
 // confirmCancel shows the moves in progress and asks for confirmation.

@@ -64,7 +64,8 @@ func runElect(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	return exitAfterWrites(c, result.Exit, render.ElectResult(c.App.Writer, result, textOptions(c)))
+	result.Exit = codeAfterWrites(c, result.Exit, render.ElectResult(c.App.Writer, result, textOptions(c)))
+	return exitWithResult(c, result.Exit, result)
 }
 
 // confirmElections lists the partitions that are not led by their preferred leader, and asks for confirmation.

@@ -575,7 +575,7 @@ func TestEachClusterHasItsOwnJobsAndComments(t *testing.T) {
 			d.staging = "127.0.0.1:1"
 			last, _ := titles("search.last", "")
 			d.merge(last)
-			d.checkResults(last, exitError, "staging: Refused: nothing was written, prod: Applied")
+			d.checkResults(last, exitError, "staging: Refused: nothing was applied, prod: Applied")
 			partitions := func(box *sandbox.Sandbox, name string) int {
 				return len(cmp.Or(box.Snapshot().Topic(name), &state.Topic{}).Partitions)
 			}

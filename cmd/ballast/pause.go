@@ -85,7 +85,8 @@ func runPause(c *cli.Context) error {
 	if !lacksController {
 		cluster.WarnOfUnguardedDisks(c.Context, length)
 	}
-	return exitAfterWrites(c, result.Exit, released, printed)
+	result.Exit = codeAfterWrites(c, result.Exit, released, printed)
+	return exitWithResult(c, result.Exit, result)
 }
 
 func unpauseCommand() *cli.Command {
@@ -114,7 +115,8 @@ func runUnpause(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	return exitAfterWrites(c, apply.ExitDone, render.UnpauseResult(c.App.Writer, result, textOptions(c)))
+	code := codeAfterWrites(c, apply.ExitDone, render.UnpauseResult(c.App.Writer, result, textOptions(c)))
+	return exitWithResult(c, code, result)
 }
 
 func withStopTimeout(env apply.Env) apply.Env {

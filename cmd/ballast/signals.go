@@ -72,19 +72,26 @@ func runInterruptibly[T any](
 	case errors.Is(err, context.Canceled):
 		err = diag.Interrupted()
 	}
-	events.End(result, err)
+	events.End()
 	return result, err
 }
 
-// exitAfterWrites prints the errors of a command that may have changed the cluster, and returns its exit code. Any
+// codeAfterWrites prints the errors of a command that may have changed the cluster, and returns its exit code. Any
 // error makes the code 3, because 1 promises that nothing was written.
-func exitAfterWrites(c *cli.Context, code apply.Exit, errs ...error) error {
+func codeAfterWrites(c *cli.Context, code apply.Exit, errs ...error) apply.Exit {
 	for _, err := range errs {
 		if err != nil {
 			printError(c.App, err)
 			code = apply.ExitStopped
 		}
 	}
+	return code
+}
+
+// exitWithResult ends a command that has run. A JSON log gets the result as its last line. If the result has a field
+// Exit, that must equal the code.
+func exitWithResult(c *cli.Context, code apply.Exit, result any) error {
+	render.NewEvents(c.App.ErrWriter, eventOptions(c)).Result(result)
 	return exit(code)
 }
 

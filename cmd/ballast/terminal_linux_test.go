@@ -129,7 +129,7 @@ func TestAnInterruptAtThePromptWritesNothing(t *testing.T) {
 		}
 	}
 	cmd.Wait()
-	if got := cmd.ProcessState.ExitCode(); got != exitError || !strings.Contains(said.String(), "Nothing was written") {
+	if got := cmd.ProcessState.ExitCode(); got != exitError || !strings.Contains(said.String(), "Nothing was applied") {
 		t.Errorf("it exits with %d:\n%s", got, said.String())
 	}
 	if s.moving() > 0 {

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"os"
 	"strings"
 	"testing"
 )
@@ -54,7 +55,11 @@ func TestATopicThatCannotMoveStopsNoOther(t *testing.T) {
 			b.write("main.hcl", topicWith("a", "replicas { "+test.rule+" }")+topicB+drain1+test.more)
 			const rest = "broker 1: it still has replicas of a-0"
 			b.ballast(exitError, "topic.a.", "plan", "-target", test.target)
-			b.checkText(strings.Contains(b.apply(exitPartWay, rest, test.target), "Done"), "false")
+			out := b.apply(exitPartWay, rest, test.target)
+			b.checkText(strings.Contains(out, "Done"), "false")
+			_, fromError, _ := strings.Cut(out, "Error: ")
+			summary, _, _ := strings.Cut(fromError, "\n")
+			b.checkText(strings.Count(strings.Join(strings.Fields(out), " "), summary), "1")
 			b.checkText(b.box.Snapshot().Loads()[1].Replicas, "1")
 			b.ballast(exitDone, "incomplete", "history")
 			b.ballast(exitChanges, rest, "drift")
@@ -77,6 +82,26 @@ func TestAPlanAndARunNameTheJournalThatTheyCreate(t *testing.T) {
 	b.write("cluster.hcl", strings.Replace(b.read("cluster.hcl"), `"local"`, `"kafka"`, 1))
 	b.ballast(exitDone, `"ballast-journal"`, "plan")
 	b.apply(exitDone, `Created topic "ballast-journal"`)
+}
+
+func TestARefusalThatHasCreatedTheJournalDoesNotDenyIt(t *testing.T) {
+	b := newBranch(t, topicA)
+	b.write("cluster.hcl", strings.Replace(b.read("cluster.hcl"), `"local"`, `"kafka"`, 1))
+	b.commit(topicA)
+	report := b.TempDir() + "/report.md"
+	out := b.job(exitError, `Created topic "ballast-journal"`, "-report", report)
+	written, err := os.ReadFile(report)
+	b.must(err)
+	b.checkText(strings.Contains(out+string(written), "was written"), "false")
+}
+
+func TestTheResultInAJSONLogHasTheExitCode(t *testing.T) {
+	b := newBranch(t, topicA)
+	b.ballast(exitDone, `"result":{"exit":0`, "pause", "-log-format", "json")
+	b.commit(topicA + drain1)
+	b.job(exitPartWay, `"result":{"exit":3`, "-log-format", "json")
+	// The run stops again, but only the first job fails for that.
+	b.job(exitDone, `"result":{"exit":0`, "-log-format", "json")
 }
 
 func TestATargetCanNameOneSetting(t *testing.T) {

@@ -224,18 +224,23 @@ func (v *Events) Interrupted() {
 	})
 }
 
-// End finishes the log. A JSON log gets the result as its last line. For a text log, End removes the bar,
-// and the caller prints the result.
-func (v *Events) End(result any, err error) {
+// Result writes the last line of a JSON log. It adds nothing to a text log, where the caller prints the result.
+func (v *Events) Result(result any) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	if v.JSON && err == nil {
+	if v.JSON {
 		v.encode(struct {
 			At     time.Time `json:"at"`
 			Event  string    `json:"event"`
 			Result any       `json:"result"`
 		}{At: time.Now().UTC(), Event: "result", Result: result})
 	}
+}
+
+// End removes the bar, and sets a text log apart from the output that follows.
+func (v *Events) End() {
+	v.mu.Lock()
+	defer v.mu.Unlock()
 	v.clear()
 	v.bar = nil
 	if v.written {

@@ -82,7 +82,7 @@ func writeVerdict(t *layout.Writer, r apply.Result) {
 	for _, message := range r.Drained {
 		t.Paragraph(layout.Bold, message+".")
 	}
-	writeRemainder(t, "", r.Remainder)
+	writeRemainder(t, "", r)
 	if r.Exit != apply.ExitDone && !r.Plan.Scope.ByKeys { // A merge has its own advice.
 		t.Command("To see how to fix this", phrase.PlanCommand)
 	}
@@ -120,7 +120,11 @@ var remainderTitles = []struct {
 	{plans.Conflict, "Conflicts with changes by somebody else during the run"},
 }
 
-func writeRemainder(t *layout.Writer, indent string, remainder []plans.Unmet) {
+func writeRemainder(t *layout.Writer, indent string, r apply.Result) {
+	remainder := r.Remainder
+	if t.ErrorsElsewhere {
+		remainder = referringToErrors(remainder, r.Plan)
+	}
 	for _, section := range remainderTitles {
 		entries := lists.Filter(remainder, func(u plans.Unmet) bool { return u.State == section.state })
 		lines := slices.Compact(lists.Map(entries, plans.Unmet.String))
@@ -134,6 +138,17 @@ func writeRemainder(t *layout.Writer, indent string, remainder []plans.Unmet) {
 		}
 		t.Folded(indent+"  ", len(lines)-n, "item")
 	}
+}
+
+// referringToErrors returns a copy of the entries, in which no reason repeats an error of the plan.
+func referringToErrors(entries []plans.Unmet, p *plans.Plan) []plans.Unmet {
+	return lists.Map(entries, func(u plans.Unmet) plans.Unmet {
+		isRepeated := func(d diag.Diagnostic) bool { return diag.IsError(d) && d.Summary == u.Reason }
+		if slices.ContainsFunc(p.Diagnostics, isRepeated) {
+			u.Reason = "see its error above"
+		}
+		return u
+	})
 }
 
 // runTime says how long a plan has taken, including the runs before it was resumed.
@@ -205,7 +220,7 @@ func writeStopped(t *layout.Writer, r apply.Result) {
 	writeNotStarted(t, r.Left)
 	writeNotDone(t, "Postponed", r.Deferred, shown)
 	writeNotDone(t, "Failed", r.Failed, shown)
-	writeRemainder(t, "  ", r.Remainder)
+	writeRemainder(t, "  ", r)
 	writeNextCommands(t, r)
 }
 
@@ -381,7 +396,7 @@ func Report(w io.Writer, p *plans.Plan, r apply.Result, notes merge.Notes, faile
 	case r.Exit == apply.ExitStopped, isPartlyRefused:
 		title = "Applied in part"
 	case failed != nil:
-		title = "Refused: nothing was written"
+		title = "Refused: nothing was applied"
 	case p != nil && p.Empty():
 		title = "Nothing to apply" // The CI jobs look for a title that begins like this.
 	}
