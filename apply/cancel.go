@@ -205,7 +205,7 @@ func endCancel(s *session.Session, temp *settings.Settings, res *CancelResult) e
 	for request := range s.Recorded.LogDirMoves {
 		wanted.Keep(temporary.LogDirRateKey(request.Broker))
 	}
-	if err := s.RecordMoves(journal.KindLost, ended); err != nil {
+	if err := s.RecordLost(ended); err != nil {
 		return err
 	}
 	if err := temp.ReleaseAll(wanted); err != nil {

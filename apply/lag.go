@@ -14,6 +14,7 @@ import (
 	"ballast/apply/internal/step"
 	"ballast/internal/lists"
 	"ballast/internal/phrase"
+	"ballast/planner/plans"
 	"ballast/state"
 )
 
@@ -139,8 +140,14 @@ func (w *lagWatch) isUnseen(t *step.Task) bool {
 	return isLate && t.Seen == step.StageInProgress && !w.isOverdue(seen.since)
 }
 
-// gate closes for a task that would give more work to a broker that is behind, unless the task is urgent.
+// gate closes for a task that could undo the last move of its partition. It also closes for a task that would give more
+// work to a broker that is behind, unless the task is urgent.
 func (w *lagWatch) gate(t *step.Task) *event.Blocker {
+	kindName := t.Kind.Info().Kind
+	namesReplicas := kindName == plans.Reassign || kindName == plans.Demote
+	if namesReplicas && w.session.MayUndoMove(t.Partition(), t.Move.After) {
+		return event.MetadataBlocker(nil, "the result of an earlier move of "+t.Partition().String())
+	}
 	kind, isPlacer := t.Kind.(step.Placer)
 	if len(w.behind) == 0 || !isPlacer || t.IsUrgent() {
 		return nil

@@ -210,3 +210,108 @@ func TestTheFinalCheckBlamesNobodyWhileBrokersDisagree(t *testing.T) {
 		l.expectVerdict(l.apply(l.plan(impatient(configured))), plans.Unverified, "segment.ms")
 	})
 }
+
+// demotionOf returns a configuration that only takes the leaders off a broker.
+func demotionOf(id state.BrokerID) *config.Desired {
+	d := impatient()
+	d.Brokers, d.Unmanaged.Replicas = []config.Broker{{ID: id, NoLeaders: true}}, config.UnmanagedDrain
+	return d
+}
+
+func TestNoPlanFromStaleReplicasUndoesAMove(t *testing.T) {
+	t.Parallel()
+	moves := map[string][]state.BrokerID{"a replacement": list(1, 5), "an addition": list(1, 3, 5)}
+	plansFromBefore := map[string]*config.Desired{
+		"a demotion":     demotionOf(1),
+		"a reorder":      impatient(pinnedTopic("orders", list(3, 1))),
+		"a lower factor": impatient(pinnedTopic("orders", list(3))),
+	}
+	for move, after := range moves {
+		for next, d := range plansFromBefore {
+			for _, isSeenToFinish := range []bool{true, false} {
+				t.Run(fmt.Sprintf("%s/%s/seen=%t", move, next, isSeenToFinish), func(t *testing.T) {
+					withLag(t, 0, []state.Topic{liveTopic("orders", mb, list(1, 3))}, func(l *lab) {
+						stale := l.plan(d)
+						l.moveUnseen(after, isSeenToFinish)
+						l.ForgetRequests()
+						l.expectStopped(stale)
+						if n := len(l.Requests(kmsg.AlterPartitionAssignments.Int16())); n > 0 {
+							l.Errorf("got %d reassignments, want none\n%s", n, l.eventLog())
+						}
+						l.expectMessage("the result of an earlier move of orders-0")
+					})
+				})
+			}
+		}
+	}
+}
+
+// moveUnseen finishes a move of orders-0 that no broker shows for longLag. The journal is left as by a killed run.
+// If isSeenToFinish is true, that run has read the end of the move from a broker that has stopped answering since.
+func (l *lab) moveUnseen(after []state.BrokerID, isSeenToFinish bool) {
+	for _, id := range list(1, 2, 3, 4, 5, 6) {
+		l.must(l.DelayMetadata(id, longLag))
+	}
+	l.once(copying, func() { l.log.askToStop([]byte("{}")) })
+	l.expectStopped(l.plan(desiredState(0, pinnedTopic("orders", after))))
+	l.passTime(5 * time.Second)
+	if isSeenToFinish {
+		l.record(journal.Record{Kind: journal.KindEnded, Moves: l.recorded().SortedMoves()})
+	}
+}
+
+// record adds a record to the journal.
+func (l *lab) record(r journal.Record) {
+	r.At = l.clock.Now()
+	l.journal(func(j *journal.Journal) {
+		l.must(j.Lock(l.Context(), journal.Holder{}))
+		_, err := j.Latest(l.Context())
+		l.must(err)
+		l.must(j.Append(l.Context(), r))
+	})
+}
+
+func TestOnlyThePartitionInDoubtWaitsForItsDemotion(t *testing.T) {
+	topics := []state.Topic{liveTopic("orders", mb, list(1, 3)), liveTopic("users", mb, list(1, 2))}
+	withLag(t, 0, topics, func(l *lab) {
+		stale := l.plan(demotionOf(1))
+		l.moveUnseen(list(1, 5), false)
+		l.ForgetRequests()
+		began := l.clock.Now()
+		l.expectStopped(stale)
+		requests := l.Requests(kmsg.AlterPartitionAssignments.Int16())
+		if len(requests) != 1 || requests[0].At.Sub(began) > 2*time.Second {
+			l.Errorf("want one reorder at once, got %d\n%s", len(requests), l.eventLog())
+		}
+		l.expectMessage("Moved the leader of users-0")
+	})
+}
+
+func TestAMoveThatAnotherToolHasUndoneHoldsADemotionOnlyForAWhile(t *testing.T) {
+	withLag(t, 3*time.Second, []state.Topic{liveTopic("orders", 9000*mb, list(1, 3))}, func(l *lab) {
+		l.applyInterrupted(l.plan(impatient(pinnedTopic("orders", list(1, 5)))))
+		l.must(l.ForeignReassignment("orders", 0))
+		l.letBrokersCatchUp()
+		if res := l.expectDone(l.plan(demotionOf(1))); res.Elapsed > 130 {
+			l.Errorf("took %.0f s, want about two minutes\n%s", res.Elapsed, l.eventLog())
+		}
+	})
+}
+
+func TestACancelDoesNotReorderTheReplicasFromBeforeAFinishedMove(t *testing.T) {
+	withLag(t, 0, []state.Topic{liveTopic("orders", mb, list(1, 3))}, func(l *lab) {
+		l.moveUnseen(list(1, 5), false)
+		// A cancel was killed before its request. It would have restored another order than the brokers show.
+		move := plans.Move{Topic: "orders", Before: list(3, 1), After: list(1, 5)}
+		write := journal.Write{Op: journal.OpCancel, Moves: []plans.Move{move}}
+		l.record(journal.Record{Kind: journal.KindWrite, Write: &write})
+		l.ForgetRequests()
+		l.journal(func(j *journal.Journal) {
+			_, err := harness.Cancel(l.Context(), l.checker, l.env(j), false)
+			l.must(err)
+		})
+		if n := len(l.Requests(kmsg.AlterPartitionAssignments.Int16())); n > 0 {
+			l.Errorf("got %d reassignments, want none\n%s", n, l.eventLog())
+		}
+	})
+}

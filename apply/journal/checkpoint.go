@@ -21,6 +21,7 @@ type Checkpoint struct {
 
 	Moves       []plans.Move              `json:"moves,omitempty"`
 	Retargets   []Retarget                `json:"retargets,omitempty"`
+	Placements  []Placement               `json:"placements,omitempty"`
 	LogDirMoves []plans.LogDirMove        `json:"log_dir_moves,omitempty"`
 	Settings    []temporary.Setting       `json:"settings,omitempty"`
 	Cordons     map[state.BrokerID]string `json:"cordons,omitempty"`
@@ -63,6 +64,7 @@ func (s *State) checkpoint(cluster string) Record {
 		Cluster:     cluster,
 		Moves:       s.SortedMoves(),
 		Retargets:   s.sortedRetargets(),
+		Placements:  s.sortedPlacements(),
 		LogDirMoves: s.SortedLogDirMoves(),
 		Settings:    s.SortedSettings(),
 		Cordons:     s.Cordons,
@@ -122,6 +124,9 @@ func (s *State) restore(c *Checkpoint) {
 		s.Moves[move.Key()] = move
 	}
 	s.addRetargets(c.Retargets)
+	for _, p := range c.Placements {
+		s.Placements[p.TopicPartition] = p
+	}
 	for _, move := range c.LogDirMoves {
 		s.LogDirMoves[move.Request()] = move
 	}

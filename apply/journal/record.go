@@ -58,6 +58,8 @@ type Record struct {
 	// Moves and LogDirMoves are set in records of the kinds ended and lost.
 	Moves       []plans.Move       `json:"moves,omitempty"`
 	LogDirMoves []plans.LogDirMove `json:"log_dir_moves,omitempty"`
+	// Arrived is set in a lost record if its moves have finished, but did not complete a task of the plan.
+	Arrived bool `json:"arrived,omitempty"`
 	// Note is set in stop records. It says why the run stopped.
 	Note string `json:"note,omitempty"`
 	// Cancelled is set in an end record if `ballast cancel` has ended the plan.

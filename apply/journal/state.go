@@ -22,6 +22,8 @@ type State struct {
 	LogDirMoves map[state.AlterLogDir]plans.LogDirMove
 	// Retargets has an entry for each of Moves that was submitted during an earlier move.
 	Retargets map[state.TopicPartition]Retarget
+	// Placements holds the replicas that ballast has given to partitions within state.LagTimeout of the last record.
+	Placements map[state.TopicPartition]Placement
 	// Settings holds the temporary settings that ballast must restore.
 	Settings map[temporary.Key]temporary.Setting
 	// Cordons holds each broker's value of cordoned.log.dirs from before the last drain that extended it.
@@ -62,6 +64,8 @@ type State struct {
 	Last Record
 	// firstWrites marks the settings of the last OpSet write that were not in Settings before it.
 	firstWrites map[temporary.Key]bool
+	// replaced holds the placements from before the last reassignment, until Kafka has answered it.
+	replaced map[state.TopicPartition]Placement
 }
 
 // Outcome is what became of the last request for a task.
@@ -93,6 +97,7 @@ func Empty() *State {
 		Moves:       map[state.TopicPartition]plans.Move{},
 		LogDirMoves: map[state.AlterLogDir]plans.LogDirMove{},
 		Retargets:   map[state.TopicPartition]Retarget{},
+		Placements:  map[state.TopicPartition]Placement{},
 		Settings:    map[temporary.Key]temporary.Setting{},
 		Cordons:     map[state.BrokerID]string{},
 		cursors:     map[string]Cursor{},
@@ -212,6 +217,7 @@ func (s *State) add(r Record) {
 	s.history.add(r)
 	s.addLogDirs(r)
 	s.addCursors(r)
+	s.addPlacements(r)
 	s.Last = r
 }
 

@@ -123,7 +123,6 @@ func (k *Demote) Admit(ready []*step.Task) ([]*step.Task, error) {
 	if err := k.cordons.restore(k.brokersToSubmit(lists.Filter(k.tasks, (*step.Task).Active))); err != nil {
 		return nil, err
 	}
-	ready = lists.Filter(ready, func(t *step.Task) bool { return !k.job.MayMissEarlierMove(k.session, t.Partition()) })
 	if isLifted, err := k.cordons.lift(k.brokersToSubmit(ready)); !isLifted || err != nil {
 		return nil, err
 	}

@@ -115,8 +115,11 @@ func (c *cancellation) update() map[cancelStage][]plans.Move {
 	var pending []plans.Move
 	for _, m := range c.pending {
 		stage := stageOfCancel(c.session.View, m)
-		if c.misordered[m.Key()] && (stage == undone || c.session.View.Ending[m.Key()]) {
+		switch {
+		case c.misordered[m.Key()] && (stage == undone || c.session.View.Ending[m.Key()]):
 			stage = sendReorder
+		case stage == sendReorder && c.session.MayUndoMove(m.Key(), m.Before):
+			stage = waitForEnd // The move only looks cancelled. If it has finished, a reorder would copy data back.
 		}
 		switch stage {
 		case undone:

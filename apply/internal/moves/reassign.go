@@ -306,7 +306,7 @@ func (k *Reassign) Ended(tasks []*step.Task) error {
 	if err := k.session.RecordMoves(journal.KindEnded, arrived); err != nil {
 		return err
 	}
-	return k.session.RecordMoves(journal.KindLost, lost)
+	return k.session.RecordLost(lost)
 }
 
 // Gate returns the blocker of the first gate that is closed for a move, or nil.

@@ -52,8 +52,6 @@ func (k *Reassign) followEarlier(m *move, p *state.Partition) {
 // replacementOf returns how a move replaces the earlier move now. It chooses a cancel only if the plan shows one.
 func (k *Reassign) replacementOf(m *move, p *state.Partition) plans.Replacement {
 	switch {
-	case m.earlier != nil && k.job.MayMissEarlierMove(k.session, m.Partition()):
-		return plans.FinishFirst
 	case !k.isEarlierRunning(m):
 		return 0
 	case k.session.View.Ending[m.Partition()], !state.SameSet(p.Target(), m.Move.Before):

@@ -52,8 +52,6 @@ type recentMove struct {
 	added, removed, after []state.BrokerID
 	// until is when brokers must have shown the end of the move.
 	until time.Time
-	// hasArrived is true once a view has shown the move as finished.
-	hasArrived bool
 }
 
 // noteMove notes that a move has been running until now, or is about to start.
@@ -110,15 +108,11 @@ func (s *Session) markEndingMoves(previous *View) {
 	isCopied := map[string]bool{} // The previous view can share the partitions of all other topics.
 	for tp, m := range s.recentMoves {
 		p := v.Partition(tp)
-		if p == nil || p.InFlight() {
+		if p == nil || p.InFlight() || len(m.added) == 0 || !m.isShownBy(p) {
 			continue
 		}
-		if !m.hasArrived && m.isFinishedIn(p) {
-			m.hasArrived = true
-			m.until = v.At.Add(state.LagTimeout)
-			s.recentMoves[tp] = m
-		}
-		if len(m.added) == 0 || !m.isShownBy(p) || (m.hasArrived && len(m.removed) == 0) {
+		if len(m.removed) == 0 && state.CountWithout(m.added, p.ISR) == 0 {
+			delete(s.recentMoves, tp) // The metadata shows the end of the move.
 			continue
 		}
 		if !isCopied[tp.Topic] {
@@ -133,17 +127,17 @@ func (s *Session) markEndingMoves(previous *View) {
 	}
 }
 
-// ShowsStateBeforeMove reports whether the view lacks the result of a recent move that an earlier view has shown as
-// finished. The view then comes from a broker that is behind.
-func (s *Session) ShowsStateBeforeMove(tp state.TopicPartition) bool {
-	m, p := s.recentMoves[tp], s.View.Partition(tp)
-	return m.hasArrived && p != nil && !p.InFlight() && !state.SameSet(p.Replicas, m.after)
-}
-
-// isFinishedIn reports whether a partition that is not moving shows the end of the move. If the move only adds
-// replicas, nothing but the ISR shows that.
-func (m recentMove) isFinishedIn(p *state.Partition) bool {
-	return state.SameSet(p.Replicas, m.after) && (len(m.removed) > 0 || state.CountWithout(m.added, p.ISR) == 0)
+// MayUndoMove reports whether a request for the given replicas could undo a recent move or cancel, because the view
+// may come from a broker that does not show its result yet. The request must then wait. That ends once the view shows
+// the result, or after state.LagTimeout, since another tool can also have changed the replicas.
+func (s *Session) MayUndoMove(tp state.TopicPartition, replicas []state.BrokerID) bool {
+	p := s.View.Partition(tp)
+	if p == nil || p.InFlight() {
+		return s.View.Ending[tp] // All other moves in progress come from the controller, which is never behind.
+	}
+	placed := s.Recorded.Placements[tp]
+	isShown := state.SameSet(p.Replicas, placed.Replicas)
+	return placed.IsRecent(s.View.At) && !isShown && !state.SameSet(replicas, placed.Replicas)
 }
 
 // isShownBy reports whether a partition has both the old and the new replicas of the move.

@@ -15,6 +15,7 @@ import (
 	"ballast/apply/event"
 	"ballast/apply/journal"
 	"ballast/config/diag"
+	"ballast/internal/lists"
 	"ballast/planner/plans"
 	"ballast/state"
 )
@@ -196,6 +197,21 @@ func (s *Session) RecordMoves(kind journal.Kind, moves []plans.Move) error {
 		return nil
 	}
 	return s.Record(journal.Record{Kind: kind, Moves: moves})
+}
+
+// RecordLost records that moves are over without completing a task of the plan. The moves that the view shows as
+// finished get a record of their own, so that the journal knows the replicas of their partitions.
+func (s *Session) RecordLost(moves []plans.Move) error {
+	hasArrived := func(m plans.Move) bool {
+		p := s.View.Partition(m.Key())
+		return p != nil && !p.InFlight() && state.SameSet(p.Replicas, m.After)
+	}
+	if arrived := lists.Filter(moves, hasArrived); len(arrived) > 0 {
+		if err := s.Record(journal.Record{Kind: journal.KindLost, Moves: arrived, Arrived: true}); err != nil {
+			return err
+		}
+	}
+	return s.RecordMoves(journal.KindLost, slices.DeleteFunc(slices.Clone(moves), hasArrived))
 }
 
 // Record writes a record to the journal. If that fails, it sets JournalLost.

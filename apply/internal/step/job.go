@@ -61,17 +61,6 @@ func (j *Job) Assignment(tp state.TopicPartition) *plans.Assignment {
 	return &plans.Assignment{}
 }
 
-// MayMissEarlierMove reports whether the journal has a move of a partition that the metadata may not show yet. The plan
-// may then list replicas that the move has removed, and a request would add those replicas again.
-func (j *Job) MayMissEarlierMove(s *session.Session, tp state.TopicPartition) bool {
-	if s.ShowsStateBeforeMove(tp) {
-		return true
-	}
-	_, isRecorded := s.Recorded.Moves[tp]
-	isEarly := s.View.At.Sub(j.Initial.At) < session.MetadataGracePeriod
-	return isRecorded && isEarly && !s.Recorded.OwnsMove(tp, s.View.Partition(tp).Target())
-}
-
 // StepsOf returns the plan's steps of a kind.
 func (j *Job) StepsOf(kind plans.Kind) (steps []*plans.Step) {
 	for i := range j.Plan.Steps {

@@ -1,0 +1,66 @@
+package journal
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	"ballast/planner/plans"
+	"ballast/state"
+)
+
+// A reassignment names all replicas of a partition. If it is based on the metadata of a broker that is behind, it
+// undoes the last move. So the state remembers where ballast has put each partition, for as long as brokers can be
+// behind. That outlasts the move, the run and the plan.
+
+// Placement is the set of replicas that ballast has last given to a partition.
+type Placement struct {
+	state.TopicPartition
+	Replicas []state.BrokerID `json:"replicas"`
+	// At is when the move was requested, cancelled, or seen to finish.
+	At time.Time `json:"at"`
+}
+
+// IsRecent reports whether a broker can still show earlier replicas. At can come from the clock of another machine,
+// and so can be later than now.
+func (p Placement) IsRecent(now time.Time) bool { return now.Sub(p.At).Abs() < state.LagTimeout }
+
+// addPlacements updates Placements with the next record.
+func (s *State) addPlacements(r Record) {
+	switch {
+	case r.Kind == KindWrite && r.Write.Op == opReassign:
+		s.replaced = map[state.TopicPartition]Placement{}
+		for _, move := range r.Write.Moves {
+			s.replaced[move.Key()] = s.Placements[move.Key()]
+			s.place(move, move.After, r.At)
+		}
+	case r.Kind == KindAnswer && s.Last.Write != nil:
+		s.answerPlacements(s.Last.Write, r)
+	case r.Kind == KindEnded, r.Arrived:
+		for _, move := range r.Moves {
+			s.place(move, move.After, r.At)
+		}
+	}
+	maps.DeleteFunc(s.Placements, func(_ state.TopicPartition, p Placement) bool { return !p.IsRecent(r.At) })
+}
+
+// answerPlacements takes back the placements of refused and cancelled moves.
+func (s *State) answerPlacements(w *Write, r Record) {
+	for i, move := range w.Moves {
+		switch outcome := r.Answer.of(i); {
+		case w.Op == opReassign && outcome == Refused:
+			s.Placements[move.Key()] = s.replaced[move.Key()] // An empty one is not recent, and is dropped.
+		case w.Op == OpCancel && outcome == Accepted:
+			s.place(move, move.Before, r.At)
+		}
+	}
+	s.replaced = nil
+}
+
+func (s *State) place(move plans.Move, replicas []state.BrokerID, at time.Time) {
+	s.Placements[move.Key()] = Placement{TopicPartition: move.Key(), Replicas: replicas, At: at}
+}
+
+func (s *State) sortedPlacements() []Placement {
+	return slices.SortedFunc(maps.Values(s.Placements), func(a, b Placement) int { return a.Compare(b.TopicPartition) })
+}
