@@ -154,6 +154,7 @@ func (g *indexedGroup) withhold(owners []int) (again bool) {
 	for p, claims := range g.claims {
 		to := owners[p]
 		again = again || slices.ContainsFunc(claims, func(m int) bool { return m != to })
+		// With equal subscriptions, only the latest claim counts as ownership.
 		changesOwner := !slices.Contains(claims, to) || (sameSubscriptions && to != g.presentOwners[p])
 		if len(claims) > 0 && changesOwner {
 			owners[p] = nobody

@@ -45,17 +45,17 @@ func (r *Reading) ReadGroups(ctx context.Context, client Cluster, globs []string
 	}
 	for i := range groups {
 		g := &groups[i]
-		unread := errs[i]
-		mayReadResized := len(resized) > 0 && (unread != nil || isAffected(g, resized))
-		affected := mayReadResized || (unread == nil && hasUnassigned(g, r.Before))
+		isRead := errs[i] == nil
+		mayReadResized := len(resized) > 0 && (!isRead || isAffected(g, resized))
+		affected := mayReadResized || (isRead && hasUnassigned(g, r.Before))
 		if len(globs) == 0 && r.Plan != "" && !affected {
 			continue
 		}
-		if unread != nil && slices.Contains(globs, g.Name) {
+		if !isRead && slices.Contains(globs, g.Name) {
 			missed = true
 		}
 		r.Groups = append(r.Groups, *g)
-		r.Errors = append(r.Errors, explainUnread(g.Name, unread, listed))
+		r.Errors = append(r.Errors, explainUnread(g.Name, errs[i], listed))
 	}
 	return missed, nil
 }
@@ -74,15 +74,14 @@ func matchGroups(globs []string, listed []state.GroupListing) ([]state.GroupList
 		}
 	}
 	for _, glob := range globs {
-		found := slices.ContainsFunc(out, func(l state.GroupListing) bool { return wildcard.Match(glob, l.Name) })
-		switch {
-		case found:
-		case strings.ContainsAny(glob, "*?"):
+		if slices.ContainsFunc(out, func(l state.GroupListing) bool { return wildcard.Match(glob, l.Name) }) {
+			continue
+		}
+		if strings.ContainsAny(glob, "*?") {
 			return nil, diag.Fail("No consumer group matches "+strconv.Quote(glob),
 				"ballast has permission to see %s. `ballast consumers -group '*'` lists them.", phrase.Count(len(listed), "group"))
-		default:
-			out = append(out, state.GroupListing{Name: glob})
 		}
+		out = append(out, state.GroupListing{Name: glob})
 	}
 	return out, nil
 }

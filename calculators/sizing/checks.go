@@ -191,6 +191,7 @@ func (m *Measure) isTighterThan(other *Measure) bool {
 	if m == nil || other == nil {
 		return m != nil
 	}
+	// This compares Value / Limit of both measures, without dividing.
 	return float64(m.Value)*float64(max(other.Limit, 1)) > float64(other.Value)*float64(max(m.Limit, 1))
 }
 

@@ -74,7 +74,8 @@ func countRacks(brokers []Broker) int {
 // stays at a lower level.
 func spread(brokers []Broker, cluster domain, partitions, rf int) ([]share, bool) {
 	p := int64(partitions)
-	if _, fits := cluster.capacity(brokers, p*levelScale, p); !fits || len(brokers) == 0 {
+	highestLevel := p * levelScale // At this level, every broker holds all partitions.
+	if _, fits := cluster.capacity(brokers, highestLevel, p); !fits || len(brokers) == 0 {
 		return nil, false
 	}
 	totalWeight := int64(0)
@@ -95,10 +96,12 @@ func spread(brokers []Broker, cluster domain, partitions, rf int) ([]share, bool
 		}
 		for _, b := range d.brokers {
 			replicas := replicasAt(brokers[b], level, p)
-			if roundedUp := min(p, ceilDiv(p*int64(rf)*weight(brokers[b]), totalWeight)); hasWeights && roundedUp == replicas+1 {
+			shareOf := func(total int64) int64 { return ceilDiv(total*weight(brokers[b]), totalWeight) }
+			roundedUp := min(p, shareOf(p*int64(rf)))
+			if hasWeights && roundedUp == replicas+1 {
 				replicas = roundedUp // Placement can round up the share of any broker.
 			}
-			leaders := min(replicas, ceilDiv(p*weight(brokers[b]), totalWeight))
+			leaders := min(replicas, shareOf(p))
 			out[b] = share{replicas: replicas, leaders: leaders, followers: rf - 1}
 		}
 	}

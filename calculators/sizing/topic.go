@@ -45,11 +45,12 @@ func addEligibleBrokers(in *Input, d *config.Desired, snap *state.Snapshot, t *c
 	}
 	for i := range snap.Topics {
 		other := &snap.Topics[i]
-		if other.Name == t.Name {
+		own := other.Name == t.Name
+		if own {
 			in.Existing = len(other.Partitions)
 		}
 		for j := range other.Partitions {
-			tallyReplicas(byID, &other.Partitions[j], other.Name == t.Name)
+			tallyReplicas(byID, &other.Partitions[j], own)
 		}
 	}
 }
@@ -61,6 +62,7 @@ func tallyReplicas(byID map[state.BrokerID]*Broker, p *state.Partition, own bool
 	for _, id := range p.Target() {
 		switch b := byID[id]; {
 		case b == nil:
+			// The broker cannot hold the topic, so its load does not matter.
 		case own:
 			b.TopicBytes += p.Size.Bytes
 		default:

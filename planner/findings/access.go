@@ -54,7 +54,10 @@ func firstACLs(c *cluster, t *plans.AccessTransition) []Finding {
 func lastACLs(c *cluster, t *plans.AccessTransition) []Finding {
 	opened := lists.Filter(t.Resources, func(r state.Resource) bool {
 		losesLastACL := len(t.After.On(r)) == 0 && exists(c.snapshot, r)
-		return losesLastACL && (r.Kind != state.OnGroup || t.SeemsOpen)
+		if r.Kind == state.OnGroup { // A group is named only if the cluster seems to allow access by default.
+			return losesLastACL && t.SeemsOpen
+		}
+		return losesLastACL
 	})
 	if len(opened) == 0 {
 		return nil
@@ -94,10 +97,11 @@ func remainingAccess(t *plans.AccessTransition, change *plans.AccessChange) []Fi
 	for _, revoked := range change.Revocations {
 		before, after := t.Before.On(revoked.Resource), t.After.On(revoked.Resource)
 		i := slices.IndexFunc(after, func(other state.ACL) bool {
-			use := revoked
-			use.Host = other.Host
-			sharesHost := other.Host == state.Wildcard || revoked.Matches(use.Attempt())
-			stillAllows := other.Matches(use.Attempt()) && isAllowed(t.After, use)
+			// Try the revoked access from the host that the other ACL names.
+			access := revoked
+			access.Host = other.Host
+			sharesHost := other.Host == state.Wildcard || revoked.Matches(access.Attempt())
+			stillAllows := other.Matches(access.Attempt()) && isAllowed(t.After, access)
 			return sharesHost && stillAllows && slices.Contains(before, other)
 		})
 		if i >= 0 && !revoked.Deny {

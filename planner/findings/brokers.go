@@ -45,7 +45,8 @@ func brokersDown(c *cluster) (found []Finding) {
 	}
 	for _, id := range slices.Sorted(maps.Keys(down)) {
 		block := c.config.DeclaredBroker(id)
-		if block.Dead || (block.Drain && len(down[id]) == 0) {
+		isDrained := block.Drain && len(down[id]) == 0
+		if block.Dead || isDrained {
 			continue
 		}
 		detail, remedies := adviceForDownBroker(c, id, down[id])
@@ -212,6 +213,7 @@ func (c *cluster) uncleanElections(lost []state.TopicPartition) (remedies []diag
 		p := c.snapshot.Partition(tp)
 		switch {
 		case c.live.Partition(tp) == nil || c.live.Partition(tp).InFlight():
+			// The partition does not exist yet, or is moving, so it gets no election.
 		case slices.ContainsFunc(state.Without(p.Replicas, p.Offline), c.alive.Get):
 			now = append(now, tp)
 		default:
@@ -317,7 +319,8 @@ func brokersWithoutLeaders(c *cluster) (found []Finding) {
 	for _, b := range c.snapshot.Brokers {
 		block := c.config.DeclaredBroker(b.ID)
 		shouldLead := b.Alive && !block.Drain && !block.NoLeaders
-		if load := loads.Get(b.ID); shouldLead && load.leaders == 0 && load.replicas >= share {
+		load := loads.Get(b.ID)
+		if shouldLead && load.leaders == 0 && load.replicas >= share {
 			found = append(found, Finding{
 				Code:    leadersAway,
 				Address: plans.BrokerAddress(b.ID),

@@ -24,7 +24,7 @@ import (
 // harm to clients. Each cause begins with its effect on clients, and ends with what to do. The others are the remaining
 // results of Diagnose: the symptoms, and then the risks.
 func Triage(d *config.Desired, s *state.Snapshot) (causes, others []Finding) {
-	c := newCluster(d, s, s)
+	c := liveCluster(d, s)
 	found := Diagnose(d, s)
 	h := harm{offline: lists.Set(PartitionsOf(found, Offline)), unwritable: lists.Set(PartitionsOf(found, UnderMinISR))}
 	all := slices.Concat(
@@ -36,6 +36,7 @@ func Triage(d *config.Desired, s *state.Snapshot) (causes, others []Finding) {
 	)
 	for _, f := range all {
 		if f.Code == "rf_below_min_isr" {
+			// The setting is the cause only for partitions that refuse writes with all their replicas in sync.
 			f.Partitions = lists.Filter(PartitionsOf(found, UnderMinISR), func(tp state.TopicPartition) bool {
 				p := s.Partition(tp)
 				return tp.Topic == f.Topic() && len(p.OutOfSync()) == 0
@@ -114,7 +115,8 @@ func (h harm) adviseLowerMinISR(d *config.Desired, s *state.Snapshot, causes []F
 	}
 }
 
-// weight returns the sort key of a cause. A broker whose start brings partitions back online comes first.
+// weight returns the sort key of a cause: the partitions that its repair brings back online, its offline partitions,
+// and those that refuse writes. Starting a broker brings back only the partitions whose latest records it has.
 func (h harm) weight(c *cluster, f *Finding) []int {
 	offline, unwritable := h.split(f.Partitions)
 	id, isBroker := f.Address.Broker()
@@ -147,13 +149,12 @@ func joinDownBrokers(c *cluster, found []Finding) []Finding {
 			Remedies:   group[0].Remedies,
 			Partitions: c.partitionsWhere(func(p *state.Partition) bool { return hasAny(p.Target(), ids) }),
 		}
-		first := lists.Filter(ids, func(id state.BrokerID) bool {
-			return len(c.withLatestRecordsOn(id, group[slices.Index(ids, id)].Partitions)) > 0
-		})
+		hasLatestRecords := func(down Finding) bool { return len(c.withLatestRecordsOn(brokerOf(down), down.Partitions)) > 0 }
+		needed := lists.Map(lists.Filter(group, hasLatestRecords), brokerOf)
 		f.Detail = joinSentences(
 			fmt.Sprintf("These brokers have replicas of %s.", phrase.Count(len(f.Partitions), "partition")),
 			sentenceIf(!c.config.Cluster.Hosted, "Start them."),
-			sentenceIf(len(first) > 0, "The offline partitions need %s, and cannot be rebuilt.", phrase.Brokers(first)),
+			sentenceIf(len(needed) > 0, "The offline partitions need %s, and cannot be rebuilt.", phrase.Brokers(needed)),
 			sentenceIf(!c.config.Cluster.Hosted, "%s", spareBrokerAdvice(c, f.Partitions)))
 		joined = append(joined, f)
 	}

@@ -121,7 +121,8 @@ func (t *topicChange) warn(code, attribute, problem string, detail ...string) *F
 
 // editOf returns the edit that an attribute belongs to. Configs that take effect together are one edit.
 func (t *topicChange) editOf(attribute string) string {
-	switch key := strings.TrimPrefix(attribute, "config."); {
+	key := strings.TrimPrefix(attribute, "config.")
+	switch {
 	case t.Action != plans.Update:
 		return string(t.Action)
 	case key == state.MinISRConfig:
@@ -300,6 +301,7 @@ func deletion(t *topicChange) {
 		return
 	}
 	size := t.before.Size()
+	// Without sizes, a topic whose offsets show no records counts as empty, unless its block allows an unknown size.
 	if !size.Known && (t.AllowUnknownSize || !t.before.HasNoRecords()) {
 		t.describe("topic_deleted", "Deletes all records", "The cluster offers no sizes, so their amount is unknown.")
 		return

@@ -72,7 +72,8 @@ func grownInUse(t *topicChange) {
 	late := sentenceIf(len(u.Groups) > 0,
 		"Consumers with auto.offset.reset=latest may skip the first 5 minutes of records in a new partition.")
 	clients := u.describeClients()
-	if late != "" || (t.movesKeys() && clients != "") {
+	remapsKeysInUse := t.movesKeys() && clients != ""
+	if late != "" || remapsKeysInUse {
 		const problem = "gets more partitions while it is in use"
 		f := t.warn("grown_topic_in_use", "partitions", problem, clients, late, partitionsStay)
 		f.addition = []string{clients, late}
@@ -89,7 +90,7 @@ func unreadRecords(t *topicChange) {
 	behind := map[string]bool{}
 	for j := range t.before.Partitions {
 		if p := &t.before.Partitions[j]; p.Offsets != nil {
-			records := t.before.Lag(p, 0)
+			records := recordCount(t.before, p)
 			kept := math.Round(t.keptShare(p) * float64(records))
 			for group, at := range p.Offsets.Committed {
 				if unread := t.before.Lag(p, at); float64(unread) > kept {
@@ -103,6 +104,10 @@ func unreadRecords(t *topicChange) {
 			groupSentence(groups), "This is an estimate from offsets and sizes. Let these groups catch up first.")
 	}
 }
+
+// recordCount returns how many records a partition has: the lag of a consumer that has read nothing. The partition must
+// have offsets.
+func recordCount(t *state.Topic, p *state.Partition) int64 { return t.Lag(p, 0) }
 
 // keptShare estimates which share of a partition's records the change keeps, from 0 to 1. The kept records are the
 // newest ones. It assumes steady writes, and returns 0 if the snapshot allows no estimate.
@@ -125,6 +130,7 @@ func (t *topicChange) keptShare(p *state.Partition) float64 {
 		if p.WriteRate.Known && !p.WriteRate.Approximate && p.WriteRate.BytesPerSecond != 1 {
 			return share
 		}
+		// Without a reliable rate, assume that the records span the old retention.ms.
 		oldest, known := t.configs.Before.Number(state.RetentionMs)
 		if known && oldest > 0 && t.configs.Before.Has(state.CleanupPolicy, "delete") {
 			return min(share, ms/float64(oldest))
@@ -142,7 +148,7 @@ func (t *topicChange) keptShare(p *state.Partition) float64 {
 			case plans.LossUnknown:
 				kept = 0
 			case plans.LossOfTieredStorage:
-				local, all := t.before.Lag(p, p.Offsets.Earliest), t.before.Lag(p, 0)
+				local, all := t.before.Lag(p, p.Offsets.Earliest), recordCount(t.before, p)
 				kept = math.Min(kept, float64(local)/float64(max(1, all)))
 			case plans.LossByElection: // Catching up does not protect a consumer from an election.
 			}
@@ -246,6 +252,7 @@ func refusedTimestamps(t *topicChange) {
 		_, _, isLower := t.lowers(limit.key)
 		isLimited := plans.ParseLimit(value) < math.MaxInt64
 		if isLower || (beginsToApply && isLimited) {
+			// These limits are in milliseconds, and are worded like retention.ms.
 			distance := plans.ConfigWords(state.RetentionMs, value)
 			t.warnProducers("timestamps_refused", limit.key,
 				fmt.Sprintf("will refuse records with timestamps more than %s %s", distance, limit.direction),

@@ -30,6 +30,9 @@ type cluster struct {
 	clientTraffic func() map[quotaUse]clientTraffic
 }
 
+// liveCluster returns the input for diagnosing a snapshot as it was read, without a plan.
+func liveCluster(d *config.Desired, s *state.Snapshot) *cluster { return newCluster(d, s, s) }
+
 func newCluster(d *config.Desired, live, s *state.Snapshot) *cluster {
 	c := &cluster{config: d, snapshot: s, live: live, inheritance: state.NewInheritance(live)}
 	for _, b := range s.Brokers {

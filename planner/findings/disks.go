@@ -39,10 +39,11 @@ func fillingDisks(c *cluster) []Finding {
 	if brokers > 1 {
 		who = phrase.Count(brokers, "broker")
 	}
-	bytes := int64(min(lacking, 1<<62))
+	bytes := wholeBytes(lacking)
 	f.figure = figure{value: bytes, words: phrase.Bytes(bytes), none: "nothing"}
 	when := ""
-	if left > 0 && !slices.ContainsFunc(first.Growing(left), func(t state.TopicGrowth) bool { return t.SpeedUnknown }) {
+	hasUnknownSpeed := func(t state.TopicGrowth) bool { return t.SpeedUnknown }
+	if left > 0 && !slices.ContainsFunc(first.Growing(left), hasUnknownSpeed) {
 		when = sentenceIf(brokers > 1, ", the first") + " in " + phrase.Roughly(left)
 	}
 	f.figure.timeLeft = left
@@ -105,7 +106,8 @@ func lackingSpace(broker *state.Disk) (filling []*state.Disk, bytes float64) {
 // firstFull returns the disk that is full first, and the time until then.
 func firstFull(filling []*state.Disk) (first *state.Disk, left time.Duration) {
 	for _, d := range filling {
-		if first == nil || (left > 0 && d.UsedAt(left-time.Second) >= d.Capacity) {
+		isFullSooner := left > 0 && d.UsedAt(left-time.Second) >= d.Capacity
+		if first == nil || isFullSooner {
 			first = d
 			left, _ = d.FullIn()
 		}
@@ -128,6 +130,7 @@ func describeFilling(c *cluster, d *state.Disk, left time.Duration) Finding {
 	why := fmt.Sprintf("%s has a capacity of %s, and needs %s within a year. Topic %q adds %s of the growth.",
 		name, phrase.Bytes(d.Capacity), phrase.Bytes(d.Capacity+d.Lacking()), cause.Topic, phrase.Bytes(cause.Bytes))
 	untilFull := d.Growing(max(left, time.Second))
+	// If the disk fills within a day, what grows until then matters more than what grows within a year.
 	if left < state.Day && !cause.Changed && len(untilFull) > 0 {
 		cause = untilFull[0]
 		why = fmt.Sprintf("%s has %s of %s free%s. %s", name, phrase.Bytes(d.Capacity-d.Planned), phrase.Bytes(d.Capacity),

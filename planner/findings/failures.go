@@ -135,8 +135,9 @@ func (d *domains) addPartition(tp state.TopicPartition, inSync []state.BrokerID,
 	d.hits = d.hits[:0]
 	// places is sorted, so each pass takes all in-sync replicas of one domain.
 	for len(places) > 0 {
-		lost, _ := slices.BinarySearch(places, places[0]+1)
 		domain := places[0]
+		// The position at which the next domain begins is the number of replicas in this one.
+		lost, _ := slices.BinarySearch(places, domain+1)
 		loss := &d.impacts[domain]
 		places = places[lost:]
 		switch remaining := len(inSync) - lost; {
@@ -163,7 +164,7 @@ func SiteFailures(d *config.Desired, s *state.Snapshot) []plans.FailureImpact {
 	if len(d.Sites) == 0 || d.Cluster.Hosted {
 		return nil
 	}
-	_, _, sites := failureDomains(newCluster(d, s, s))
+	_, _, sites := failureDomains(liveCluster(d, s))
 	return sites.impacts
 }
 
@@ -179,7 +180,7 @@ func WorstFailures(d *config.Desired, s *state.Snapshot) (broker, rack, site *pl
 			return cmp.Or(cmp.Compare(a.Offline, b.Offline), cmp.Compare(a.BelowMinISR, b.BelowMinISR))
 		}))
 	}
-	brokers, racks, sites := failureDomains(newCluster(d, s, s))
+	brokers, racks, sites := failureDomains(liveCluster(d, s))
 	return worst(brokers), worst(racks), worst(sites)
 }
 
@@ -286,6 +287,7 @@ func (r *failureRisk) markIfWorse(f, old *Finding) bool {
 	case len(added) == 0:
 		return false
 	case r.harmed(r.worst()) > was:
+		// The summary already names the worst failure.
 	case r.total() > before.total():
 		byHarm := func(a, b exposure) int { return cmp.Compare(r.harmed(a.domain), r.harmed(b.domain)) }
 		domain := slices.MaxFunc(added, byHarm).domain
@@ -347,7 +349,8 @@ func (r *failureRisk) usableBrokers() []int {
 func (r *failureRisk) usableBrokersByDomain() []int {
 	sizes := make([]int, len(r.impacts))
 	for _, b := range r.cluster.snapshot.Brokers {
-		if block, n := r.cluster.config.DeclaredBroker(b.ID), r.numberOf.Get(b.ID); n > 0 && !block.Drain && !block.Dead {
+		block := r.cluster.config.DeclaredBroker(b.ID)
+		if n := r.numberOf.Get(b.ID); n > 0 && !block.Drain && !block.Dead {
 			sizes[n-1]++
 		}
 	}

@@ -131,9 +131,10 @@ type figure struct {
 // Diagnose returns the findings of a normalized snapshot, the most serious first. It leaves out those
 // that the configuration turns off.
 func Diagnose(d *config.Desired, s *state.Snapshot) []Finding {
-	found := joinBrokersWithoutLeaders(diagnose(newCluster(d, s, s)))
+	found := joinBrokersWithoutLeaders(diagnose(liveCluster(d, s)))
 	return slices.DeleteFunc(found, func(f Finding) bool {
-		return (f.risk != nil && len(f.Partitions) == 0) || d.IgnoredWarnings.Has(f.Code, f.Topic())
+		isExplainedElsewhere := f.risk != nil && len(f.Partitions) == 0
+		return isExplainedElsewhere || d.IgnoredWarnings.Has(f.Code, f.Topic())
 	})
 }
 
@@ -182,7 +183,8 @@ func Compare(d *config.Desired, c Change) (shown []Finding) {
 		old := before[key{f.Code, f.subject}]
 		isBroken := f.Kind() == diag.Broken || f.Kind() == diag.Ineffective || f.failsNow
 		isBrokenInScope := isBroken && f.Concerns(c.InScope) && !c.leavesAlone(f.settings)
-		if f.markIfWorse(old) || c.copiesTo(f.fullSoon) || isBrokenInScope {
+		isNewOrWorse := f.markIfWorse(old)
+		if isNewOrWorse || c.copiesTo(f.fullSoon) || isBrokenInScope {
 			shown = append(shown, f)
 		}
 	}

@@ -164,8 +164,9 @@ func (c *cluster) lacksTopicOf(acl state.ACL) bool {
 		return false
 	}
 	d := c.config
-	isUnknown := slices.Contains(d.Broken, acl.Name) || d.IsOfBrokenTeam(acl.Name)
-	if d.Topic(acl.Name) != nil || isUnknown || acl.Name == d.Journal.Topic || d.Expects(&state.Topic{Name: acl.Name}) {
+	mayBeDeclared := d.Topic(acl.Name) != nil || slices.Contains(d.Broken, acl.Name) || d.IsOfBrokenTeam(acl.Name)
+	needsNoBlock := acl.Name == d.Journal.Topic || d.Expects(&state.Topic{Name: acl.Name})
+	if mayBeDeclared || needsNoBlock {
 		return false
 	}
 	mayBeHidden := c.snapshot.IsUnread(state.PartTopic, state.PartTopicList, state.PartReplicas)
@@ -173,7 +174,7 @@ func (c *cluster) lacksTopicOf(acl state.ACL) bool {
 	canCreate := slices.ContainsFunc(d.Principals, func(p config.Principal) bool {
 		return p.Name == acl.Principal && slices.ContainsFunc(p.ACLs, createsTopic)
 	})
-	isDeclaredAbsent := d.Mentions(acl.Name)
+	isDeclaredAbsent := d.Mentions(acl.Name) // Every other kind of mention is ruled out above.
 	return isDeclaredAbsent || (!mayBeHidden && !canCreate)
 }
 

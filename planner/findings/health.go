@@ -59,7 +59,7 @@ var healthRules = []struct {
 }
 
 func unhealthyPartitions(c *cluster) (found []Finding) {
-	lists := make([][]state.TopicPartition, len(healthRules))
+	affected := make([][]state.TopicPartition, len(healthRules))
 	for i := range c.snapshot.Topics {
 		t := &c.snapshot.Topics[i]
 		minISR, _ := t.MinISR()
@@ -67,24 +67,24 @@ func unhealthyPartitions(c *cluster) (found []Finding) {
 		for j := range t.Partitions {
 			for r := range healthRules {
 				if p := &t.Partitions[j]; healthRules[r].holds(c.snapshot, p, minISR) {
-					lists[r] = append(lists[r], state.TopicPartition{Topic: t.Name, Partition: p.ID})
+					affected[r] = append(affected[r], state.TopicPartition{Topic: t.Name, Partition: p.ID})
 				}
 			}
 		}
 	}
 	for r, rule := range healthRules {
 		isUpToTheHost := rule.code == NotPreferred && c.config.Cluster.Hosted
-		if n := len(lists[r]); n > 0 && !isUpToTheHost {
+		if n := len(affected[r]); n > 0 && !isUpToTheHost {
 			var remedies []diag.Remedy
 			if rule.code == NotPreferred {
-				rule.advice, remedies = electionAdvice(c.config, c.snapshot, lists[r])
+				rule.advice, remedies = electionAdvice(c.config, c.snapshot, affected[r])
 			}
 			found = append(found, Finding{
 				Code:       rule.code,
 				Summary:    phrase.Count(n, "partition") + " " + english.PluralWord(n, rule.one, rule.many),
-				Detail:     phrase.List("%s", lists[r]) + rule.advice,
+				Detail:     phrase.List("%s", affected[r]) + rule.advice,
 				Remedies:   remedies,
-				Partitions: lists[r],
+				Partitions: affected[r],
 				figure:     countFigure(n),
 			})
 		}

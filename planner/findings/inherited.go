@@ -38,6 +38,7 @@ func diagnoseInherited(c *cluster, p *plans.Plan) (found []Finding) {
 			continue
 		}
 		t := topicChange{Change: change, cluster: c, before: before, after: after}
+		// The topic's own configs do not change, so each side has the values of the topic in that state.
 		t.configs = plans.NewConfigTransition(before, nil, c.inheritance)
 		t.configs.After = plans.NewConfigTransition(after, nil, c.inheritance).After
 		for i := range t.Config {

@@ -67,9 +67,10 @@ func (r retained) String() string {
 }
 
 // byteWords formats a calculated size, which can be infinite or too large for an int64.
-func byteWords(bytes float64) string {
-	return phrase.Bytes(int64(min(bytes, 1<<62)))
-}
+func byteWords(bytes float64) string { return phrase.Bytes(wholeBytes(bytes)) }
+
+// wholeBytes converts a calculated size to an integer. It caps the size, so that it fits an int64.
+func wholeBytes(bytes float64) int64 { return int64(min(bytes, 1<<62)) }
 
 // retentionLimits returns the limits of a topic before and after a plan. It returns false unless cleanup.policy is
 // "delete" in both states. Either topic can be nil.
@@ -109,7 +110,9 @@ func cappedRetention(t *topicChange) {
 	}
 	isAtLimit := func(p state.Partition) bool { return !p.WriteRate.Known && now.IsReachedBy(t.before.WholeSize(&p)) }
 	why := fmt.Sprintf("retention.bytes limits each partition to %s. Raise that limit, too.", byteWords(now.Bytes))
-	if kept := retainedBy(now, t.before); kept.seconds < 0.9*min(now.Seconds, longestAge.Seconds()) {
+	const clearlyShorter = 0.9
+	declaredSeconds := min(now.Seconds, longestAge.Seconds())
+	if kept := retainedBy(now, t.before); kept.seconds < clearlyShorter*declaredSeconds {
 		problem := "keeps records for only " + kept.age() + ", although retention.ms rises"
 		t.warn("retention_capped", "config."+state.RetentionMs, problem, UsersOf(t.before).describeProducers(), why)
 	} else if slices.ContainsFunc(t.before.Partitions, isAtLimit) {

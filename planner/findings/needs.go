@@ -149,8 +149,11 @@ func topicCodes(c *plans.Change, live *state.Topic) (codes []string) {
 
 // isHarmless reports whether the change of a config cannot affect any client.
 func isHarmless(k plans.ConfigChange, live *state.Topic) bool {
-	if k.Pins || k.After == nil || live == nil {
-		return k.Pins
+	if k.Pins {
+		return true // The effective value stays the same.
+	}
+	if k.After == nil || live == nil {
+		return false // There are no two values to compare.
 	}
 	after := plans.ParseLimit(*k.After)
 	switch k.Name {

@@ -62,7 +62,8 @@ func loweredOwnLimit(c *cluster, e state.Entity, v *plans.ValueEdit) binding {
 	for _, own := range ownClients(c.live) {
 		clients := state.Entity{Block: e.Block, Name: own.String()}
 		before, after := bindingOf(c.live, clients, v.Name), bindingOf(c.snapshot, clients, v.Name)
-		if after.limit() < before.limit() && (after.quota == e || before.quota == e) {
+		isCause := after.quota == e || before.quota == e
+		if isCause && after.limit() < before.limit() {
 			return after
 		}
 	}

@@ -20,7 +20,8 @@ func incompleteDrains(p *placedPlan) (found []Finding) {
 			continue
 		}
 		var widenScope string
-		if outside := remaining.OutOfScope; len(outside) > 0 && p.plan.Scope.ByKeys {
+		outside := remaining.OutOfScope
+		if len(outside) > 0 && p.plan.Scope.ByKeys {
 			widenScope = fmt.Sprintf("The change is pending until the rules of %s let them move.", phrase.List("%q", outside))
 		} else if len(outside) > 0 {
 			widenScope = fmt.Sprintf("A plan that also covers %s may move more: add -target %s.",
@@ -231,21 +232,24 @@ func smallDomains(p *placedPlan) (found []Finding) {
 		var growing []state.BrokerID
 		var weight, otherWeight, otherReplicas float64
 		for i, b := range p.Brokers {
-			switch row := &p.plan.Brokers[i]; {
-			case !b.Eligible:
-			case !slices.Contains(d.Brokers, row.ID):
+			if !b.Eligible {
+				continue
+			}
+			row := &p.plan.Brokers[i]
+			if !slices.Contains(d.Brokers, row.ID) {
 				otherWeight += float64(b.Weight)
 				otherReplicas += float64(row.After.Replicas)
-			default:
-				weight += float64(b.Weight)
-				if row.After.Replicas > row.Before.Replicas && !slices.Contains(named, row.ID) {
-					growing = append(growing, row.ID)
-				}
+				continue
+			}
+			weight += float64(b.Weight)
+			if row.After.Replicas > row.Before.Replicas && !slices.Contains(named, row.ID) {
+				growing = append(growing, row.ID)
 			}
 		}
 		if len(growing) == 0 || otherReplicas == 0 {
 			continue
 		}
+		// The ratio compares the replicas per unit of weight inside the domain with those outside of it.
 		if ratio := float64(d.RequiredReplicas) * otherWeight / (weight * otherReplicas); ratio > maxRatio {
 			named = append(named, growing...)
 			summary := fmt.Sprintf("Broker %s will hold %.1f times as many replicas as a broker in other %ss",

@@ -34,6 +34,8 @@ func unknownSizes(p *placedPlan) []Finding {
 	return []Finding{aboutPlan("sizes_unknown", summary, "Estimates and disk space checks do not include unknown sizes.")}
 }
 
+// stuckForeignMoves names the moves of other tools that copy to a dead broker. If the journal could not be read, it
+// names none, since the moves could be ballast's own.
 func stuckForeignMoves(p *placedPlan) []Finding {
 	var foreign []state.TopicPartition
 	for _, m := range p.plan.InFlight {
@@ -109,11 +111,13 @@ func lowDiskSpace(p *placedPlan) (found []Finding) {
 	}
 	var shown []*plans.Change
 	for i := range p.plan.Changes {
-		switch change := &p.plan.Changes[i]; {
-		case len(disksFilledBy(tight, change)) == 0:
-		case p.config.IgnoredWarnings.Has(diskHeadroom, change.Topic):
+		change := &p.plan.Changes[i]
+		if len(disksFilledBy(tight, change)) == 0 {
+			continue
+		}
+		if p.config.IgnoredWarnings.Has(diskHeadroom, change.Topic) {
 			found = append(found, describeLowSpace(tight, change))
-		default:
+		} else {
 			shown = append(shown, change)
 		}
 	}
@@ -201,7 +205,8 @@ func unknownDiskSpace(p *placedPlan) []Finding {
 // describes how Kafka chooses instead, as seen on Kafka 4.3.
 func fixedLogDirs(p *placedPlan) []Finding {
 	balancesDisks := p.plan.Scope.Has(plans.BalanceAddress) && p.config.Balance.Uses(config.ByDisk)
-	if !p.live.FixedLogDirs || (p.plan.Summary.ReplicasAdded == 0 && !balancesDisks) {
+	wouldChooseLogDirs := p.plan.Summary.ReplicasAdded != 0 || balancesDisks
+	if !p.live.FixedLogDirs || !wouldChooseLogDirs {
 		return nil
 	}
 	return []Finding{aboutPlan("log_dirs_fixed", "This cluster does not let ballast choose log dirs",
@@ -224,7 +229,8 @@ func sharedFileSystems(p *placedPlan) (found []Finding) {
 					arriving += growth[j]
 				}
 			}
-			if free := dirs[first].Usable.Bytes; len(paths) > 1 && arriving > free {
+			free := dirs[first].Usable.Bytes
+			if len(paths) > 1 && arriving > free {
 				summary := fmt.Sprintf("Log dirs of broker %d may share a file system", row.ID)
 				detail := fmt.Sprintf("%s each report %s free, and together they get %s. "+
 					"That fits only if they are separate disks. Check this before you apply.",

@@ -44,7 +44,8 @@ func (b binding) limit() float64 {
 func (b binding) isInherited() bool { return b.value != nil && b.quota != b.clients }
 
 func (b binding) String() string {
-	switch words := plans.ValueWords(b.clients, b.key, b.value); {
+	words := plans.ValueWords(b.clients, b.key, b.value)
+	switch {
 	case b.value == nil:
 		return "no limit"
 	case b.isInherited():
@@ -122,7 +123,8 @@ func quotaInEffect(c *cluster, e state.Entity, v *plans.ValueEdit) string {
 	if peak := c.clientTraffic()[quotaUse{key: v.Name}].peak(); peak > 0 {
 		return fmt.Sprintf("%s; all clients together use up to %s/s per broker", words, phrase.Bytes(peak))
 	}
-	return sentenceIf(before.isInherited() || after.isInherited() || v.After == nil, "%s", words)
+	addsToEdit := before.isInherited() || after.isInherited() || v.After == nil
+	return sentenceIf(addsToEdit, "%s", words)
 }
 
 // quotaChanges returns the changes of quotas whose effect can be judged. A principal that is retired has no

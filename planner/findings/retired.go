@@ -49,7 +49,8 @@ func countGrants(s *state.Snapshot, principal string) int {
 	n := len(lists.Filter(s.ACLs(), func(acl state.ACL) bool { return acl.Principal == principal && !acl.Deny }))
 	for _, kind := range state.ValueKinds {
 		for _, e := range s.Entities(kind) {
-			if values, _ := s.ValuesOf(e); e.Principal() == principal {
+			if e.Principal() == principal {
+				values, _ := s.ValuesOf(e)
 				n += len(values)
 			}
 		}
@@ -61,24 +62,25 @@ func countGrants(s *state.Snapshot, principal string) int {
 // others. The resources outside of all teams count as one more team. The principal blocks of all folders add up,
 // so emptying one of them does not retire the principal.
 func accessElsewhere(c *cluster) (found []Finding) {
+	// lost ends up with each pair of a principal and a team for which no access is left.
 	lost := map[config.Grantee]bool{}
-	// loses has the principals that lose some access.
-	loses := map[string]bool{}
+	// onlyLoses ends up with the principals that lose some access, and get none.
+	onlyLoses := map[string]bool{}
 	for _, acl := range state.ACLsWithout(c.live.ACLs(), c.snapshot.ACLs()) {
 		if !acl.Deny && c.config.AbsentPrincipal(acl.Principal) == nil {
 			lost[c.config.GranteeOf(acl)] = true
-			loses[acl.Principal] = true
+			onlyLoses[acl.Principal] = true
 		}
 	}
 	for _, acl := range state.ACLsWithout(c.snapshot.ACLs(), c.live.ACLs()) {
 		// A principal that also gets new access is not being retired.
 		if !acl.Deny {
-			delete(loses, acl.Principal)
+			delete(onlyLoses, acl.Principal)
 		}
 	}
 	kept := map[string][]state.ACL{}
 	for _, acl := range c.snapshot.ACLs() {
-		if !acl.Deny && loses[acl.Principal] {
+		if !acl.Deny && onlyLoses[acl.Principal] {
 			delete(lost, c.config.GranteeOf(acl))
 			kept[acl.Principal] = append(kept[acl.Principal], acl)
 		}

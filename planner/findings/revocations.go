@@ -102,7 +102,7 @@ func lockedOutPrincipal(before, after *state.Authorizer, op state.Operation, res
 		for _, principal := range before.On(r).Principals(op) {
 			points := 0
 			if slices.Contains(named, principal) {
-				points = 1 << i
+				points = 1 << i // That is more than all earlier resources together.
 			}
 			fit[principal] += points
 		}

@@ -62,7 +62,8 @@ func conflictingConfigs(c *cluster) (found []Finding) {
 			return v.Value, isShown
 		}
 		// If a topic's block causes the conflict, the planner has already refused it.
-		if conflicts := state.ConfigConflicts(shown, false); len(conflicts) > 0 {
+		const wasTiered = false // Nothing changes here, so the rules for turning tiered storage off do not apply.
+		if conflicts := state.ConfigConflicts(shown, wasTiered); len(conflicts) > 0 {
 			first := conflicts[0]
 			f := c.aboutTopic("default_conflict", t.Name, "config."+first.Key, "has invalid configs: "+first.Problem,
 				first.Advice+" Until then, no other config of the topic can change, and it cannot move under a throttle.")

@@ -31,6 +31,7 @@ func UnreadForPlan(d *config.Desired, s *state.Snapshot, p *plans.Plan) []Findin
 	if p.Scope.Has(plans.BalanceAddress) && d.Balance.Uses(config.ByNetwork) {
 		needs |= diag.Groups | diag.Traffic
 	}
+	needsAny := func(facts diag.Facts) bool { return needs&facts != 0 }
 	unread := lists.Filter(s.UnexpectedUnread(), func(u state.Unread) bool {
 		switch u.What {
 		case state.PartTopicConfig, state.PartTopicList, state.PartReplicas:
@@ -43,13 +44,13 @@ func UnreadForPlan(d *config.Desired, s *state.Snapshot, p *plans.Plan) []Findin
 				return p.Scope.Has(plans.AccessAddress(config.Grantee{Principal: b.Name}))
 			})
 			isHiddenByHost := d.Cluster.Hosted && u.Cause.IsDenial()
-			return needs&diag.ACLs != 0 && !hasError && !isHiddenByHost
+			return needsAny(diag.ACLs) && !hasError && !isHiddenByHost
 		case state.PartGroups:
-			return needs&diag.Groups != 0 || len(p.Access) > 0
+			return needsAny(diag.Groups) || len(p.Access) > 0
 		case state.PartGroupOffsets, state.PartGroupMembers:
-			return needs&diag.Groups != 0
+			return needsAny(diag.Groups)
 		case state.PartOffsets:
-			return needs&(diag.Groups|diag.Traffic) != 0
+			return needsAny(diag.Groups | diag.Traffic)
 		default:
 			return u.What.ValueKind() == nil // The blocks of plain values have their own errors.
 		}

@@ -46,6 +46,7 @@ func ineffectiveQuotas(c *cluster) (found []Finding) {
 			f := c.aboutValue("quota_hidden", e, key, fmt.Sprintf("%s of %s has no effect", key, e.Words()),
 				fmt.Sprintf("Kafka takes the first quota that matches a client, and %s comes first. "+
 					"Remove one of the two, or give this one both a principal and a client_id.", first[i].Words()))
+			// If only the quota that comes first is declared, point to its block.
 			if hider := c.config.ValueBlock(first[i]); hider != nil && c.config.ValueBlock(e) == nil {
 				f.Address, f.Source = plans.EntityAddress(hider.Entity), hider.At(key)
 			}

@@ -17,8 +17,9 @@ const maxPasses = 5
 // they find, until they find no more.
 func (m *model) balance() (report *BalanceReport, lists []int16) {
 	absent := m.unavailableBrokers()
-	m.relieveDisks(len(absent) > 0)
-	if len(absent) > 0 || len(m.usable) == 0 {
+	isPaused := len(absent) > 0
+	m.relieveDisks(isPaused)
+	if isPaused || len(m.usable) == 0 {
 		return &BalanceReport{PausedFor: absent}, m.orderFollowers()
 	}
 	b := newBalancer(m)
@@ -29,6 +30,7 @@ func (m *model) balance() (report *BalanceReport, lists []int16) {
 		next := m.afterPlan()
 		next.followRules()
 		again := newBalancer(next)
+		// The last pass only follows the rules, so that the plan does not end with moves that they would change.
 		if !overBudget && pass < maxPasses {
 			overBudget = again.run(budget)
 		}
@@ -104,7 +106,8 @@ func (m *model) afterPlan() *model {
 	next := newModel(&in)
 	for b, d := range m.disks {
 		if d.Disk != nil {
-			next.disks[b].freeAtEnd += d.freeAtEnd - d.Free - d.Released
+			freedByPlan := d.freeAtEnd - (d.Free + d.Released)
+			next.disks[b].freeAtEnd += freedByPlan
 			next.disks[b].arriving = d.arriving
 		}
 	}

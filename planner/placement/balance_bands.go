@@ -94,6 +94,7 @@ func widen(widths, excess loads) loads {
 	for m := range Measure(measureCount) {
 		switch {
 		case m.isTraffic() && excess[m] == 0:
+			// Traffic is within its bands, so they keep their width.
 		case widths[m] < widerWidths[m]:
 			widths[m] = widerWidths[m]
 		default:

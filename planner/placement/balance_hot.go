@@ -21,10 +21,11 @@ func (b *balancer) searchAroundHotPartitions() (start checkpoint) {
 	minGain := b.Balance.Tolerance / 2
 	copied := float64(b.spent) / max(1, b.totalLoad()[DiskUse])
 	var useless []Measure
-	if inBefore > 0 && b.hotPeak(NetworkIn) > inBefore*(1-max(minGain, copied)) {
+	inGoal, outGoal := inBefore*(1-max(minGain, copied)), outBefore*(1-minGain)
+	if inBefore > 0 && b.hotPeak(NetworkIn) > inGoal {
 		useless = append(useless, NetworkIn)
 	}
-	if outBefore > 0 && b.hotPeak(NetworkOut) > outBefore*(1-minGain) {
+	if outBefore > 0 && b.hotPeak(NetworkOut) > outGoal {
 		useless = append(useless, NetworkOut)
 	}
 	if len(useless) == 0 {
@@ -56,7 +57,9 @@ func (b *balancer) hotPeak(m Measure) (peak float64) {
 	}
 	for broker, hot := range b.hotLoads(m) {
 		if hot.count > 0 {
-			peak = max(peak, b.constraints[broker][m].load+hot.sum-float64(hot.count)*b.loadCap[m])
+			// The constraint counts each hot partition as loadCap. Replace that with their real load.
+			counted := float64(hot.count) * b.loadCap[m]
+			peak = max(peak, b.constraints[broker][m].load+hot.sum-counted)
 		}
 	}
 	return peak
@@ -75,10 +78,15 @@ func (b *balancer) tolerateHotPartitions(m Measure) {
 		c, hot := &b.constraints[broker][m], hotOn[broker]
 		if hot.count == 0 {
 			otherShares += c.share
-		} else if hot.sum <= hot.highest*(1+b.Balance.Tolerance) {
-			c.slackAbove = min(max(0, c.load-c.band.high), float64(hot.count)*c.share)
-			slack += min(max(0, c.load-c.share), float64(hot.count)*c.share)
+			continue
 		}
+		if worthSeparating := hot.sum > hot.highest*(1+b.Balance.Tolerance); worthSeparating {
+			continue
+		}
+		mostTolerated := float64(hot.count) * c.share
+		aboveBand, aboveShare := max(0, c.load-c.band.high), max(0, c.load-c.share)
+		c.slackAbove = min(aboveBand, mostTolerated)
+		slack += min(aboveShare, mostTolerated)
 	}
 	for _, broker := range b.usable {
 		if c := &b.constraints[broker][m]; hotOn[broker].count == 0 {
@@ -103,8 +111,11 @@ func (b *balancer) hotLoads(m Measure) []hotLoad {
 			continue
 		}
 		for _, broker := range p.brokers {
-			if hot := &hotOn[broker]; broker == p.leader || !m.isOfLeader() {
-				*hot = hotLoad{count: hot.count + 1, sum: hot.sum + load, highest: max(hot.highest, load)}
+			if broker == p.leader || !m.isOfLeader() {
+				hot := &hotOn[broker]
+				hot.count++
+				hot.sum += load
+				hot.highest = max(hot.highest, load)
 			}
 		}
 	}

@@ -275,12 +275,14 @@ func (b *balancer) waterFillTree(p loadPool, m Measure, brokers []waterFillBroke
 		}
 	}
 	for rack := range int16(b.rackCount) {
-		if site := &nodes[b.domains.SiteOf(rack)]; !nodes[rack].isEmpty() {
+		if !nodes[rack].isEmpty() {
+			site := &nodes[b.domains.SiteOf(rack)]
 			site.children = append(site.children, nodes[rack])
 		}
 	}
 	children := slices.DeleteFunc(nodes[b.rackCount:], waterFillNode.isEmpty)
 	if len(b.Sites) == 0 && len(children) > 0 {
+		// Without sites, one domain holds all racks. Skip that level of the tree.
 		children = children[0].children
 	}
 	total := load

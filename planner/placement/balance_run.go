@@ -108,6 +108,7 @@ func (b *balancer) collectItems() {
 	for i := range b.partitions {
 		bytes += float64(b.partitions[i].bytes()) * float64(len(b.partitions[i].brokers))
 	}
+	// averageReplica is one replica, as a fraction of an average broker's replicas.
 	averageReplica := brokers / max(1, total[ReplicaCount])
 	b.items = make([]item, 0, len(b.partitions))
 	for i := range b.partitions {
@@ -126,7 +127,8 @@ func (b *balancer) collectItems() {
 		if !p.isNew() {
 			it.oldBrokers = p.Replicas
 			it.oldLeader = p.Replicas[0]
-			it.copyCost = float64(p.bytes())*brokers/max(1, bytes) + fixedCopyCost*averageReplica
+			relativeSize := float64(p.bytes()) * brokers / max(1, bytes)
+			it.copyCost = relativeSize + fixedCopyCost*averageReplica
 			it.electionCost = fixedElectionCost * averageReplica
 		}
 		b.items = append(b.items, it)
@@ -220,7 +222,11 @@ func (b *balancer) search(start checkpoint) {
 	defer b.setBands(narrowWidths)
 	for widths := narrowWidths; ; {
 		b.setBands(widths)
-		if b.descend(initialMultiplier, maxMultiplier) || b.restart(start) {
+		reachedBands := b.descend(initialMultiplier, maxMultiplier)
+		if !reachedBands {
+			reachedBands = b.restart(start)
+		}
+		if reachedBands {
 			b.undoMarginalSteps()
 			b.centerTraffic(widths)
 			return
@@ -274,8 +280,10 @@ func (b *balancer) isWorthwhile(start checkpoint) bool {
 		if !b.triggered[m] || !b.justifiesCopies(start, m) {
 			continue
 		}
+		// A gain in this measure counts only as far as other measures do not pay for it.
 		gain := min(totalGain, start.excess[m]-excess[m])
-		if gain > 0 && gain >= start.excess[m]/3 {
+		removesAThird := gain > 0 && gain >= start.excess[m]/3
+		if removesAThird {
 			return true
 		}
 		// The total excess can stay high because of a broker that no step helps. That must not hide a
@@ -315,8 +323,10 @@ func (b *balancer) isCloserToLimits(start checkpoint) bool {
 	var gain float64
 	for _, m := range b.Balance.Measures {
 		for _, broker := range b.usable {
-			c, now := &start.constraints[broker][m], b.constraints[broker][m].load
-			gain += importance[m] * (c.limit.distanceOutside(c.load) - c.limit.distanceOutside(now)) * c.perShare
+			c := &start.constraints[broker][m]
+			outsideBefore := c.limit.distanceOutside(c.load)
+			outsideNow := c.limit.distanceOutside(b.constraints[broker][m].load)
+			gain += importance[m] * (outsideBefore - outsideNow) * c.perShare
 		}
 	}
 	return gain > roundingError

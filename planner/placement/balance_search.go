@@ -106,6 +106,7 @@ func (b *balancer) stepAll() {
 	for batch := range slices.Chunk(b.itemsToVisit(), 64) {
 		b.prefetch(batch)
 		for _, it := range batch {
+			// An unchanged item has no free step, and canGain can rule out its other steps.
 			if !b.isChanged[it.index] && (b.onlyFreeSteps || !b.canGain(it)) {
 				continue
 			}
@@ -224,7 +225,8 @@ func (b *balancer) undoMarginalSteps() {
 	first := b.save()
 	firstCost := b.totalCost()
 	b.updateMultipliers(func(_ int16, _ Measure, c *constraint) float64 { return c.multiplier / multiplierCut })
-	if !b.takeSteps(maxMultiplier) || b.totalCost() >= firstCost {
+	reachedBands := b.takeSteps(maxMultiplier)
+	if !reachedBands || b.totalCost() >= firstCost {
 		b.restore(first)
 	}
 }
@@ -243,7 +245,8 @@ func (b *balancer) centerTraffic(widths loads) {
 		return
 	}
 	start := b.save()
-	defer func(budget int64) { b.budget = budget }(b.budget)
+	fullBudget := b.budget
+	defer func() { b.budget = fullBudget }()
 	b.budget = b.spent
 	centered := widths
 	// Leader changes alone can reach this narrower band.

@@ -105,11 +105,14 @@ func (l *loads) leaderPenaltyBound(load *loads) float64 {
 // reading their partition, which would be a cache miss.
 func (b *balancer) canGain(it *item) bool {
 	load := &it.load
+	// handover is the cost of an election, minus what the present leader's broker gains from it. arrival is the
+	// least that a copy can cost on any broker, which can also take over as the leader.
 	handover := it.electionCost - b.slopes[it.oldLeader].leaderPenaltyBound(load)
 	leaderArrival := min(0, handover+b.lowestSlopes.leaderPenaltyBound(load))
 	arrival := it.copyCost + b.lowestSlopes.replicaPenaltyBound(load) + leaderArrival
 	for _, broker := range it.brokers {
 		slopes := &b.slopes[broker]
+		// This broker could gain by giving its replica away, or by becoming the leader.
 		if arrival < slopes.replicaPenaltyBound(load) || handover+slopes.leaderPenaltyBound(load) < 0 {
 			return true
 		}
@@ -322,11 +325,16 @@ func (b *balancer) isAllowed(s step) bool {
 	if !b.canMove(s.partition, s.from, s.to) || !b.isAffordable(s) {
 		return false
 	}
-	if !b.hasSpace(s.partition, s.from, s.to, atPeak) || (b.disks[s.to].fillsSoon() && !s.wasOn(s.to)) {
+	if !b.hasSpace(s.partition, s.from, s.to, atPeak) || b.copiesToFillingDisk(s) {
 		b.lackedSpace[s.to] = true
 		return false
 	}
 	return true
+}
+
+// copiesToFillingDisk reports whether a move needs a copy to a disk that is about to fill.
+func (b *balancer) copiesToFillingDisk(s step) bool {
+	return b.disks[s.to].fillsSoon() && !s.wasOn(s.to)
 }
 
 // isAffordable reports whether a move fits in the budget. A copy of unknown size fits only if
@@ -459,7 +467,8 @@ func (b *balancer) keepsLeadersSpread(s step) bool {
 	if s.topic.EvenLeaders || s.isNew() {
 		return false
 	}
-	limit := max(b.maxConcentration*counts.leadersPerWeight*b.weight(s.newLeader), float64(counts.ledBefore[s.newLeader]))
+	byWeight := b.maxConcentration * counts.leadersPerWeight * b.weight(s.newLeader)
+	limit := max(byWeight, float64(counts.ledBefore[s.newLeader]))
 	return float64(counts.leaders[s.newLeader]) < limit
 }
 
@@ -473,5 +482,7 @@ func (b *balancer) spreadDelta(it *item, broker int16, sign float64) float64 {
 	counts := b.countsOf(it.topic)
 	share := counts.leadersPerWeight * b.weight(broker)
 	distance := float64(counts.leaders[broker]) - share
-	return spreadCost * it.electionCost * (sign*distance + 0.5) / max(1, share*spreadUnit)
+	// Half the square of the distance changes by ((distance+sign)² - distance²) / 2.
+	change := sign*distance + 0.5
+	return spreadCost * it.electionCost * change / max(1, share*spreadUnit)
 }

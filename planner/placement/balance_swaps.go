@@ -77,6 +77,7 @@ func (b *balancer) swappableItems() [][]*item {
 		draw := uint32(hash(uint64(i)<<16 + uint64(b.round)))
 		for _, broker := range it.brokers {
 			others := uint32(max(1, b.replicas[broker]-heavySwapItems))
+			// The heaviest items come first. About sampledSwapItems of the others are drawn.
 			if len(out[broker]) < heavySwapItems || draw%others < sampledSwapItems {
 				out[broker] = append(out[broker], it)
 			}
@@ -104,7 +105,8 @@ func (b *balancer) bestSwap(broker int16, items [][]*item) swap {
 			for i := range gives {
 				give := &gives[i]
 				delta := give.delta + get.delta
-				if cancel := give.topic == get.topic && give.movesLeader() && get.movesLeader(); !cancel {
+				leadersCancel := give.topic == get.topic && give.movesLeader() && get.movesLeader()
+				if !leadersCancel {
 					delta += give.spreadDelta + get.spreadDelta
 				}
 				for _, m := range b.Balance.Measures {

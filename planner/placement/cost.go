@@ -49,9 +49,12 @@ type topicTotals struct{ units, weight int64 }
 // Otherwise the broker with the highest weight would get every small topic.
 func (m *model) marginalTopicSkew(totals topicTotals, b int16, count int32) int64 {
 	if totals.weight > 0 {
+		// share and held are both multiplied by totals.weight, which keeps them whole numbers.
 		share := totals.units * max(1, m.Brokers[b].Weight)
 		held := int64(count) * totals.weight
-		if held < share && share < held+totals.weight {
+		roundsShareUp := held < share && share < held+totals.weight
+		if roundsShareUp {
+			// This is the slope of count² / weight at the exact share, which is the same for all brokers.
 			return 2 * totals.units * fixedPoint / totals.weight
 		}
 	}

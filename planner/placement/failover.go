@@ -125,7 +125,8 @@ func (m *model) hasFailoverChoice(p *partition) bool {
 // over from it has the best rank.
 func (m *model) successorRank(p *partition, b int16) int32 {
 	const lagging, offline = 1 << 16, 1 << 17
-	switch rank := int32(m.leaderRank(p.topic, b)); {
+	rank := int32(m.leaderRank(p.topic, b))
+	switch {
 	case !m.Brokers[b].Alive || has(p.Offline, b):
 		return offline
 	case has(p.OutOfISR, b):
@@ -186,7 +187,8 @@ func (m *model) gainToReorder() float64 {
 	// not know the traffic must not undo such an order, so it needs a gain above that. The exception
 	// is a plan that moves replicas or leaders for balance, which makes the old order obsolete.
 	const toOverruleTraffic = 0.15
-	switch tolerance := m.Balance.Tolerance; {
+	tolerance := m.Balance.Tolerance
+	switch {
 	case slices.ContainsFunc(m.partitions, func(p partition) bool { return p.balanced }):
 		return gainToContinue * tolerance
 	case m.Balance.LacksTraffic:
@@ -223,7 +225,11 @@ func lowersPeak(measure Measure, before, after [failureKinds]failoverPeak, fract
 	for kind := range after {
 		gain := before[kind].relativeLoad - after[kind].relativeLoad
 		total += gain
-		gainsEnough = gainsEnough || (gain > fraction*before[kind].relativeLoad && gain*before[kind].share >= negligible)
+		fallsByFraction := gain > fraction*before[kind].relativeLoad
+		isNoticeable := gain*before[kind].share >= negligible
+		if fallsByFraction && isNoticeable {
+			gainsEnough = true
+		}
 	}
 	return gainsEnough && total > 0
 }
@@ -234,7 +240,7 @@ func lowersPeak(measure Measure, before, after [failureKinds]failoverPeak, fract
 // choose.
 func (b *balancer) redirectForFailures() {
 	measure, ok := b.failoverMeasure()
-	if !ok || b.copiesAtMost(0) {
+	if !ok || b.copiesAtMost(0) { // Without copied bytes, there is nothing to redirect.
 		return
 	}
 	lists := b.orderChangedLists()
@@ -246,7 +252,8 @@ func (b *balancer) redirectForFailures() {
 			continue
 		}
 		p := it.forFailover(measure, lists)
-		if len(p.list) < 2 || it.wasOn(p.list[1]) || !loads.overloads(&p, 1+b.Balance.Tolerance) {
+		successorIsCopy := len(p.list) >= 2 && !it.wasOn(p.list[1])
+		if !successorIsCopy || !loads.overloads(&p, 1+b.Balance.Tolerance) {
 			continue
 		}
 		s := step{item: it, from: p.list[1], newLeader: it.leader}

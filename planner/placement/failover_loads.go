@@ -46,11 +46,16 @@ func (m *model) loadsAfterFailures(measure Measure, lists []int16) *failoverLoad
 		if b.Rack != none {
 			failures[rackFails] = first[rackFails] + int32(b.Rack)
 		}
+		// The domains of sites follow those of racks. The last one is for racks in no site, and cannot fail.
 		if site := int(m.siteOf[i]) - m.rackCount; site < len(m.Sites) {
 			failures[siteFails] = first[siteFails] + int32(site)
 		}
 		f.brokers = append(f.brokers, failoverBroker{
-			weight: m.weight(int16(i)), failures: failures, alive: b.Alive, usable: b.Alive && !b.Drains, leads: !b.NoLeaders,
+			weight:   m.weight(int16(i)),
+			failures: failures,
+			alive:    b.Alive,
+			usable:   b.Alive && !b.Drains,
+			leads:    !b.NoLeaders,
 		})
 	}
 	for i := range m.partitions {
@@ -188,6 +193,7 @@ func (f *failoverLoads) successorsOf(p *failoverPartition, list []int16) success
 	next := successors{brokers: [failureKinds]int16{none, none, none}}
 	ofLeader := &f.brokers[list[0]].failures
 	var left [failureKinds]int
+	// The loop runs backwards, so that the first survivor of the list is the one that remains.
 	for _, b := range slices.Backward(list[1:]) {
 		if !f.isOnline(p, b) {
 			continue
@@ -276,7 +282,8 @@ func (f *failoverLoads) peaks() (highest [failureKinds]failoverPeak) {
 	for i := range f.failures {
 		failure := &f.failures[i]
 		for b, broker := range f.brokers {
-			if load := f.relativeLoadAfter(failure, int16(b), 0); broker.usable && load > highest[failure.kind].relativeLoad {
+			load := f.relativeLoadAfter(failure, int16(b), 0)
+			if broker.usable && load > highest[failure.kind].relativeLoad {
 				highest[failure.kind] = failoverPeak{relativeLoad: load, share: failure.even * broker.weight}
 			}
 		}

@@ -14,10 +14,11 @@ func (f *failoverLoads) search(partitions []failoverPartition, fixedCost float64
 	for i := range partitions {
 		first[i] = f.successorsOf(&partitions[i], partitions[i].list).brokers
 	}
+	const takesTies = false
 	for range rounds {
 		gains := 0
 		for i := range partitions {
-			if f.takeBestOrder(&partitions[i], first[i], fixedCost*f.meanPartition, false) {
+			if f.takeBestOrder(&partitions[i], first[i], fixedCost*f.meanPartition, takesTies) {
 				gains++
 			}
 		}
@@ -32,9 +33,14 @@ func (f *failoverLoads) search(partitions []failoverPartition, fixedCost float64
 // partition then often gains only after another has changed. It reports whether any partition
 // gained.
 func (f *failoverLoads) searchTies(partitions []failoverPartition, round int) (gained bool) {
+	// Without a fixed cost, the successors at the start do not matter.
+	const fixedCost = 0
+	var first [failureKinds]int16
 	for i := range partitions {
 		takesTies := hash(uint64(round)<<32+uint64(i))%2 == 0
-		gained = f.takeBestOrder(&partitions[i], [failureKinds]int16{}, 0, takesTies) || gained
+		if f.takeBestOrder(&partitions[i], first, fixedCost, takesTies) {
+			gained = true
+		}
 	}
 	return gained
 }
@@ -82,7 +88,11 @@ func (f *failoverLoads) otherOrders(list []int16) iter.Seq[[]int16] {
 	return func(yield func([]int16) bool) {
 		for second := 1; second < len(list); second++ {
 			thirdMatters := f.failTogether(list[0], list[second], rackFails) || f.failTogether(list[0], list[second], siteFails)
-			for third := 2; third == 2 || (thirdMatters && third < len(list)); third++ {
+			lastThird := 2
+			if thirdMatters {
+				lastThird = max(2, len(list)-1)
+			}
+			for third := 2; third <= lastThird; third++ {
 				if isPresentOrder := second == 1 && third == 2; isPresentOrder {
 					continue
 				}

@@ -106,7 +106,8 @@ func (l *leaderChooser) keepLeader(p *partition) (open bool) {
 	for i, b := range p.brokers {
 		l.leadCost[int(p.firstSlot)+i] = l.costToLead(p, b, bestRank)
 	}
-	if p.HasStandIn && bestRank < noLeadersRank {
+	hasUndemotedCandidate := bestRank < noLeadersRank
+	if p.HasStandIn && hasUndemotedCandidate {
 		// Among equally good candidates, prefer the live leader, which saves an election.
 		if has(p.brokers, p.Leader) && l.costToLead(p, p.Leader, bestRank) != cannotLead {
 			l.setLeader(p, p.Leader)
@@ -117,11 +118,13 @@ func (l *leaderChooser) keepLeader(p *partition) (open bool) {
 		for _, b := range [2]int16{p.Replicas[0], p.Leader} {
 			if has(p.brokers, b) && l.canKeepLeading(p, b, bestRank) {
 				l.setLeader(p, b)
-				return p.topic.EvenLeaders && !p.topic.Passive && p.canBecomeLeader(b)
+				evensLeaders := p.topic.EvenLeaders && !p.topic.Passive
+				return evensLeaders && p.canBecomeLeader(b)
 			}
 		}
 	}
-	return bestRank != anyRank
+	hasCandidate := bestRank != anyRank
+	return hasCandidate
 }
 
 // rankFor is like leaderRank, but a broker with KeepsLeaders keeps its normal rank for the
@@ -136,7 +139,8 @@ func (l *leaderChooser) rankFor(p *partition, b int16) int16 {
 // canKeepLeading reports whether broker b, which is the preferred or the live leader, can stay the
 // leader. bestRank is the best leader rank among the partition's replicas.
 func (l *leaderChooser) canKeepLeading(p *partition, b, bestRank int16) bool {
-	if l.isDown(b) && bestRank < noLeadersRank && l.failsOverToExcluded(p) {
+	hasUndemotedCandidate := bestRank < noLeadersRank
+	if l.isDown(b) && hasUndemotedCandidate && l.failsOverToExcluded(p) {
 		return false
 	}
 	// Apply elects the preferred leader after it changes the replicas. If that leader is out of sync,
@@ -145,6 +149,7 @@ func (l *leaderChooser) canKeepLeading(p *partition, b, bestRank int16) bool {
 		return false
 	}
 	rank := l.rankFor(p, b)
+	// In a Passive topic, a better rank alone changes no leader. Only NoLeaders does.
 	return rank <= bestRank || (p.topic.Passive && rank != noLeadersRank)
 }
 

@@ -70,8 +70,11 @@ func (l *leaderChooser) levelLeaders() {
 	var choices []openChoice
 	for i := range l.partitions {
 		p := &l.partitions[i]
-		moves := !p.pinned && !p.isNew() && p.leader != none && (p.HasStandIn || p.leader != p.Replicas[0])
-		if moves && p.WriteRate+p.ReadRate > 0 {
+		if p.pinned || p.isNew() || p.leader == none {
+			continue
+		}
+		getsOtherLeader := p.HasStandIn || p.leader != p.Replicas[0]
+		if getsOtherLeader && p.WriteRate+p.ReadRate > 0 {
 			choices = append(choices, openChoice{partition: p, broker: &p.leader})
 		}
 	}
@@ -137,9 +140,11 @@ func (l *leveler) level(choices []openChoice) {
 	for round := range int32(roundsFor(len(choices), maxRounds)) {
 		moved := false
 		for i := range choices {
-			if l.moveToBest(&choices[i], tries, round) || l.swapWithBest(choices, i, tries, round) {
-				moved = true
+			improved := l.moveToBest(&choices[i], tries, round)
+			if !improved {
+				improved = l.swapWithBest(choices, i, tries, round)
 			}
+			moved = moved || improved
 		}
 		if !moved {
 			return
@@ -226,7 +231,8 @@ func (l *leveler) ignoreSmallDifferences(choices []openChoice) {
 	}
 	for _, b := range l.usable {
 		share := shareOf(b)
-		l.load[b][DiskUse] -= min(max(held[b]-share, -small*share), small*share)
+		surplus, limit := held[b]-share, small*share
+		l.load[b][DiskUse] -= min(max(surplus, -limit), limit)
 	}
 }
 
@@ -264,7 +270,8 @@ var smallestShare = loads{
 // known, and everything else by weight.
 func (l *leveler) setShares(m Measure) {
 	weight := l.weight
-	if mean := l.meanCapacity(); m == DiskUse && mean > 0 {
+	mean := l.meanCapacity()
+	if m == DiskUse && mean > 0 {
 		// A broker does not report its disks during its restart.
 		weight = func(b int16) float64 { return cmp.Or(l.disks[b].capacity(), mean) }
 	}
@@ -304,6 +311,7 @@ func (l *leveler) gain(from, to int16, moved *loads) (sum float64) {
 	// closeEnough is that threshold, as a fraction of a share.
 	const closeEnough = 0.005
 	for _, m := range l.measures {
+		// The squared loads change by the moved load times the brokers' difference halfway through the move.
 		source := (l.load[from][m] - moved[m]/2) * l.perShare[from][m]
 		target := (l.load[to][m] + moved[m]/2) * l.perShare[to][m]
 		sum += l.weights[m] * (moved[m]*(source-target) - math.Abs(moved[m])*closeEnough)
@@ -320,6 +328,7 @@ func (l *leveler) pairGain(u *openChoice, to int16) float64 {
 		return 0
 	}
 	from := *u.broker
+	// Neither count may include this partition itself, or the broker that the replica leaves.
 	sharedBefore := l.shared.with(from, u.brokers) - int32(len(u.brokers)-1)
 	sharedAfter := l.shared.with(to, u.brokers) - l.shared.with(to, []int16{from})
 	fewer := sharedBefore - sharedAfter

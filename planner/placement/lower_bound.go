@@ -36,6 +36,10 @@ func (m *model) copiesBound() int {
 }
 
 // forcedCopies returns how many replicas of an existing partition every valid plan must copy.
+//
+// Take a site that must hold 4 replicas, with 1 or 2 in each of its three racks. If the racks hold 2, 2 and 0,
+// their own bounds let all 4 replicas stay. But the last rack lacks a replica, which needs one of the site's 4
+// places. So only 3 can stay. If the racks hold 1, 1 and 1, no rack lacks a replica, but the site does.
 func (m *model) forcedCopies(p *partition) int {
 	if p.fixed {
 		return p.copies()
@@ -51,13 +55,15 @@ func (m *model) forcedCopies(p *partition) int {
 	}
 	var canStay, mustArrive int16
 	for _, s := range m.domains.sites {
-		var withinRacks, unfilled int16
+		var racksCanKeep, racksLack int16
 		for _, rack := range s.racks {
-			withinRacks += min(present[rack], p.bounds[rack].Max)
-			unfilled += max(0, p.bounds[rack].Min-present[rack])
+			racksCanKeep += min(present[rack], p.bounds[rack].Max)
+			racksLack += max(0, p.bounds[rack].Min-present[rack])
 		}
-		canStay += min(withinRacks, p.bounds[s.domain].Max-unfilled)
-		mustArrive += max(unfilled, p.bounds[s.domain].Min-withinRacks)
+		siteCanKeep := p.bounds[s.domain].Max - racksLack
+		siteLacks := p.bounds[s.domain].Min - racksCanKeep
+		canStay += min(racksCanKeep, siteCanKeep)
+		mustArrive += max(racksLack, siteLacks)
 	}
 	copies := int(max(p.RF-canStay, mustArrive))
 	if lacksLeader {

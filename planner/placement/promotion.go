@@ -66,7 +66,8 @@ func (m *model) promote(place int, lists []int16) {
 		r.handOver(candidates[b], b, r.ruleAsks)
 	}
 	for b := range int16(len(m.Brokers)) {
-		if r.surplus[b] < (promoteBelow-1)*r.share[b] {
+		isWellBelowShare := r.surplus[b] < (promoteBelow-1)*r.share[b]
+		if isWellBelowShare {
 			r.handOver(candidates[b], b, r.evensShares)
 		}
 	}
@@ -147,10 +148,10 @@ func (r *promoter) ruleAsks(p *partition, b int16) bool {
 // of the topic less even. This keeps a place from moving back and forth between brokers. See relievesHolder for
 // the one exception.
 func (r *promoter) evensShares(p *partition, b int16) bool {
-	isShort := r.surplus[b] < -1+roundingError
+	lacksWholePlace := r.surplus[b] < -1+roundingError
 	keepsTopicEven := r.place == secondPlace || r.gain(p, b) >= 0
 	canSpare := r.surplus[r.holder(p)] > roundingError || r.relievesHolder(p, b)
-	return !p.topic.BalancesLeaders && isShort && canSpare && keepsTopicEven
+	return !p.topic.BalancesLeaders && lacksWholePlace && canSpare && keepsTopicEven
 }
 
 // relievesHolder reports whether a partition is so busy that its leader should hand it to b, even if that leader has no
@@ -221,7 +222,8 @@ func (r *promoter) handOver(partitions []*partition, b int16, isWanted func(*par
 			highest = max(highest, r.gain(p, b))
 		}
 		// One round takes all gains within an eighth of the highest, so that a large topic needs few rounds.
-		least := highest - max(highest, -highest)/8
+		magnitude := max(highest, -highest)
+		least := highest - magnitude/8
 		isInRound := func(p *partition) bool { return r.holder(p) != b && r.gain(p, b) >= least && isWanted(p, b) }
 		if r.place == firstPlace {
 			r.handOverBusy(partitions, b, isInRound)

@@ -54,6 +54,7 @@ func (b *balancer) quickestToMove(from int16, lacking int64) []*item {
 	for i := range b.items {
 		switch it := &b.items[i]; {
 		case it.bytes() == 0 || !has(it.brokers, from) || !it.wasOn(from):
+			// The item is empty, leaves the broker anyway, or is not there now.
 		case it.bytes() < lacking/tinyPart:
 			tiny = append(tiny, it)
 		default:

@@ -41,7 +41,8 @@ func (m *model) repairsWithoutSpace() map[int][]int32 {
 		f.complete(p)
 		// A full disk would stop far more partitions than one repair protects. Only an outage justifies
 		// using up the reserve.
-		if !trial.copiesFit(p, !p.Repair.Unwritable) {
+		keepsReserve := !p.Repair.Unwritable
+		if !trial.copiesFit(p, keepsReserve) {
 			trial.assignAll(p, kept)
 			unrepaired[p.topic.index] = append(unrepaired[p.topic.index], p.id)
 		}
@@ -50,8 +51,9 @@ func (m *model) repairsWithoutSpace() map[int][]int32 {
 }
 
 func (m *model) overfillsForRepairs() bool {
+	const keepsReserve = false
 	for i := range m.partitions {
-		if p := &m.partitions[i]; p.Repair != nil && !m.copiesFit(p, false) {
+		if p := &m.partitions[i]; p.Repair != nil && !m.copiesFit(p, keepsReserve) {
 			return true
 		}
 	}
@@ -61,13 +63,20 @@ func (m *model) overfillsForRepairs() bool {
 // copiesFit reports whether the placed copies of a partition have their headroom, even if they start after all other
 // copies.
 func (m *model) copiesFit(p *partition, keepsReserve bool) bool {
-	return p.bytes() == 0 || !slices.ContainsFunc(p.brokers, func(b int16) bool {
+	lacksSpace := func(b int16) bool {
 		if b == none || p.wasOn(b) || m.disks[b].Disk == nil {
 			return false
 		}
 		d := &m.disks[b]
 		freeBeforeCopy := d.freeAtEnd - d.Deleted + p.bytes()
-		fits := logdirs.Fits(p.bytes(), freeBeforeCopy, m.Headroom) && (d.dirs == nil || d.dirs.fits(0, m.Headroom))
-		return !fits || (keepsReserve && d.freeAtEnd < d.Capacity/100*peakReservePercent)
-	})
+		if !logdirs.Fits(p.bytes(), freeBeforeCopy, m.Headroom) {
+			return true
+		}
+		// The log dirs already count this copy, so they need no further bytes.
+		if d.dirs != nil && !d.dirs.fits(0, m.Headroom) {
+			return true
+		}
+		return keepsReserve && d.freeAtEnd < d.Capacity/100*peakReservePercent
+	}
+	return p.bytes() == 0 || !slices.ContainsFunc(p.brokers, lacksSpace)
 }

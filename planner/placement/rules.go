@@ -157,22 +157,22 @@ func (m *model) boundsOf(t *topic, p *Partition) (bounds []Bound, brokersIn []in
 			m.domains.Add(brokersIn, m.rackOf[b], 1)
 		}
 	}
-	leaveOutLost := func(dropped bool) {
-		for _, b := range p.Lost {
-			if t.isEligibleFor(p, b) && p.IsDropped(b) == dropped {
-				m.domains.Add(brokersIn, m.rackOf[b], -1)
-			}
+	// A broker whose replica is lost cannot be used. If the replica is dropped, it does not count for the bounds either.
+	for _, b := range p.Lost {
+		if t.isEligibleFor(p, b) && p.IsDropped(b) {
+			m.domains.Add(brokersIn, m.rackOf[b], -1)
 		}
 	}
-	// Brokers whose replica is lost cannot be used, so both calls of leaveOutLost subtract them from brokersIn.
-	// If the replica is dropped, its broker is subtracted first, and does not count for the bounds. If the
-	// replica will be rebuilt elsewhere, its broker is subtracted last, so the loss does not change the bounds.
-	leaveOutLost(true)
 	bounds = slices.Clone(p.Bounds)
 	if bounds == nil {
 		bounds = t.Bounds(m.domains, p.RF, brokersIn)
 	}
-	leaveOutLost(false)
+	// If the replica will be rebuilt elsewhere, its broker is subtracted only now, so the loss does not change the bounds.
+	for _, b := range p.Lost {
+		if t.isEligibleFor(p, b) && !p.IsDropped(b) {
+			m.domains.Add(brokersIn, m.rackOf[b], -1)
+		}
+	}
 	return bounds, brokersIn
 }
 

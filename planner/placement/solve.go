@@ -98,7 +98,8 @@ func (s *TopicSolution) add(p *partition, list []int16) {
 		return
 	}
 	onlyReordered := !p.pinned && p.keepsList() && !slices.Equal(list, p.Replicas)
-	if !onlyReordered && (!p.balanced || p.keepsList()) {
+	changedForBalance := p.balanced && !p.keepsList()
+	if !onlyReordered && !changedForBalance {
 		return
 	}
 	if s.Balanced == nil {

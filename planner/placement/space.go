@@ -81,7 +81,8 @@ func (k *packing) charge(p *Partition, b int16, bytes int64) {
 		return
 	}
 	k.copied += bytes
-	if at, _ := slices.BinarySearch(k.copies, p.bytes()); bytes > 0 {
+	at, _ := slices.BinarySearch(k.copies, p.bytes())
+	if bytes > 0 {
 		k.copies = slices.Insert(k.copies, at, bytes)
 	} else if bytes < 0 {
 		k.copies = slices.Delete(k.copies, at, at+1)
@@ -103,7 +104,10 @@ func (k *packing) fits(size int64, headroom float64) bool {
 	if len(k.left) == 0 {
 		k.left, k.overflows = append(k.left, k.free...), false
 		for _, bytes := range slices.Backward(k.copies) {
-			k.overflows = k.overflows || logdirs.Pack(bytes, k.left, headroom) < 0
+			if dir := logdirs.Pack(bytes, k.left, headroom); dir < 0 {
+				k.overflows = true
+				break
+			}
 		}
 	}
 	return !k.overflows && logdirs.Fits(size, slices.Max(k.left), headroom)
@@ -222,12 +226,13 @@ func (m *model) pressureWith(p *partition, b int16, when moment) pressure {
 	if d.Disk == nil || p.bytes() == 0 {
 		return d.pressureAtEnd(0)
 	}
+	const noHeadroom = 1
 	switch {
 	case !d.fits(p.bytes(), m.Headroom):
 		return full
 	case when == atPeak && !logdirs.Fits(p.bytes(), d.freeAtPeak(), m.Headroom):
 		return fullAtPeak
-	case d.dirsAboveMinFree != nil && !d.dirsAboveMinFree.fits(p.bytes(), 1):
+	case d.dirsAboveMinFree != nil && !d.dirsAboveMinFree.fits(p.bytes(), noHeadroom):
 		return max(belowMinFree, d.pressureAtEnd(p.bytes()))
 	}
 	return d.pressureAtEnd(p.bytes())
@@ -242,7 +247,8 @@ func (m *model) hasSpace(p *partition, from, to int16, when moment) bool {
 		return m.disks[to].pressureAtEnd(p.bytes()) < full
 	}
 	target := m.pressureWith(p, to, when)
-	if target >= belowMinFree && m.disks[to].minFree > 0 && p.wasOn(from) && p.bytes() > 0 {
+	breaksMinFree := target >= belowMinFree && m.disks[to].minFree > 0 && p.bytes() > 0
+	if breaksMinFree && p.wasOn(from) {
 		return false
 	}
 	return m.disks[from].canGiveTo(target)

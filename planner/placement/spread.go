@@ -78,7 +78,11 @@ func (s *spreader) useReleasedSpace() {
 	for range maxPasses {
 		moved := false
 		for i := range s.topics {
-			if t := &s.topics[i]; t.mustBeEven && t.lackedSpace && s.spread(t) {
+			t := &s.topics[i]
+			if !t.mustBeEven || !t.lackedSpace {
+				continue
+			}
+			if movedReplica := s.spread(t); movedReplica {
 				moved = true
 			}
 		}

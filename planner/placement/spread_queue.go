@@ -69,7 +69,10 @@ func (s *spreader) enqueue(p *partition, slot int32) {
 // away the same partitions first, and all their replicas would move together.
 func sortKey(c cost, slot int32) uint64 {
 	sizeClass := bits.Len64(uint64(c[copiedBytes]))
-	return uint64(c[changeCount])<<63 | uint64(sizeClass)<<48 | uint64(c[disruption])<<32 | hash(uint64(slot))>>32
+	// These are the lowest bits of the key's fields. The most important field has the highest bits.
+	const changeBit, sizeBit, disruptionBit = 63, 48, 32
+	tie := hash(uint64(slot)) >> (64 - disruptionBit)
+	return uint64(c[changeCount])<<changeBit | uint64(sizeClass)<<sizeBit | uint64(c[disruption])<<disruptionBit | tie
 }
 
 // canGive reports whether the replica in a slot is still on the given broker, and the rules let it move to

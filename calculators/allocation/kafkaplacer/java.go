@@ -30,7 +30,7 @@ func (r *javaRandom) next31() int32 {
 func (r *javaRandom) intN(n int) int {
 	bound := int32(n)
 	bits := r.next31()
-	if bound&(bound-1) == 0 {
+	if isPowerOfTwo := bound&(bound-1) == 0; isPowerOfTwo {
 		return int(int64(bound) * int64(bits) >> 31)
 	}
 	// An overflow means that the random number is above the last multiple of n. Using it would
