@@ -95,8 +95,8 @@ func (r Resource) Covers(other Resource) bool {
 
 // Overlaps reports whether two rules can apply to the same request.
 func (a ACL) Overlaps(b ACL) bool {
-	includes := func(x, y ACL) bool {
-		x.Deny = false
+	includesOperation := func(x, y ACL) bool {
+		x.Deny = false // Allows is false for every DENY rule, but only the operations matter here.
 		return x.Allows(y.Operation, x.Resource)
 	}
 	samePrincipal := a.Principal == b.Principal || a.Principal == AnyUser || b.Principal == AnyUser
@@ -104,7 +104,7 @@ func (a ACL) Overlaps(b ACL) bool {
 		return false
 	}
 	shareAResource := a.Covers(b.Resource) || b.Covers(a.Resource)
-	return shareAResource && (includes(a, b) || includes(b, a))
+	return shareAResource && (includesOperation(a, b) || includesOperation(b, a))
 }
 
 // Glob returns the resource's name, followed by * if the name is a prefix.
@@ -143,7 +143,8 @@ func (a ACL) String() string {
 // ResourceNameIn extracts the resource's name from a text that ACL.String returned. The name is in
 // the form of Resource.Glob. It is "" for a rule on the cluster.
 func ResourceNameIn(rule string) string {
-	quoted, _ := strconv.QuotedPrefix(rule[max(0, strings.IndexByte(rule, '"')):])
+	firstQuote := max(0, strings.IndexByte(rule, '"'))
+	quoted, _ := strconv.QuotedPrefix(rule[firstQuote:])
 	name, _ := strconv.Unquote(quoted) // A rule without a quoted name gives "".
 	return name
 }
@@ -178,7 +179,9 @@ func compareBools(a, b bool) int {
 
 // SortedACLs merges lists of ACLs into one sorted list without duplicates.
 func SortedACLs(lists ...[]ACL) []ACL {
-	return slices.Compact(slices.SortedFunc(slices.Values(slices.Concat(lists...)), ACL.Compare))
+	all := slices.Concat(lists...)
+	sorted := slices.SortedFunc(slices.Values(all), ACL.Compare)
+	return slices.Compact(sorted)
 }
 
 // ACLsWithout returns the ACLs of the first list that are not in the second, or nil if there are

@@ -113,13 +113,15 @@ func (acls ResourceACLs) Allow(principal string, op Operation) bool {
 // never nil.
 func (acls ResourceACLs) Principals(op Operation) []string {
 	effective := lists.Filter(acls, func(acl ACL) bool { return acls.takesEffect(acl, acl.Principal, op) })
-	return NotNil(lists.SortedUnique(lists.Map(effective, func(acl ACL) string { return acl.Principal })))
+	principals := lists.Map(effective, func(acl ACL) string { return acl.Principal })
+	return NotNil(lists.SortedUnique(principals))
 }
 
 // NamedPrincipals is like Principals, but ignores grants on the wildcard. Such a grant does not show that the principal
 // uses this resource.
 func (acls ResourceACLs) NamedPrincipals(op Operation) []string {
-	return ResourceACLs(lists.Filter(acls, func(acl ACL) bool { return acl.Deny || acl.Name != Wildcard })).Principals(op)
+	isDenialOrNamed := func(acl ACL) bool { return acl.Deny || acl.Name != Wildcard }
+	return ResourceACLs(lists.Filter(acls, isDenialOrNamed)).Principals(op)
 }
 
 // takesEffect reports whether the given rule allows a principal an operation, and no other ACL denies it.

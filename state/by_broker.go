@@ -22,7 +22,8 @@ func (m *ByBroker[T]) Get(id BrokerID) T {
 // Set sets the value of a broker.
 func (m *ByBroker[T]) Set(id BrokerID, value T) {
 	if id >= 0 && id <= maxSmallID {
-		m.small = append(m.small, make([]T, max(0, int(id)+1-len(m.small)))...)
+		missing := max(0, int(id)+1-len(m.small))
+		m.small = append(m.small, make([]T, missing)...)
 		m.small[id] = value
 		return
 	}

@@ -56,7 +56,7 @@ func writeLines(w io.Writer, text []byte) error {
 			out.WriteByte(text[i])
 		case c == '"':
 			inString = !inString
-		case inString:
+		case inString: // Brackets and commas in a string are only text.
 		case c == '{' || c == '[':
 			depth++
 			if c == '[' && text[i+1] == '{' {
@@ -216,5 +216,6 @@ func explain(text []byte, err error) error {
 // fieldAt returns a path without its indexes, such as "topics.partitions.isr".
 func fieldAt(path jsontext.Pointer) string {
 	isIndex := func(token string) bool { return strings.Trim(token, "0123456789") == "" }
-	return cmp.Or(strings.Join(slices.DeleteFunc(slices.Collect(path.Tokens()), isIndex), "."), "the document")
+	names := slices.DeleteFunc(slices.Collect(path.Tokens()), isIndex)
+	return cmp.Or(strings.Join(names, "."), "the document")
 }

@@ -164,12 +164,16 @@ func (f *DiskForecast) subtractLive(p *Partition) {
 // MovesUnknownSizes on the other disks that gain or lose a replica.
 func (f *DiskForecast) markUnknownSize(live, planned *Partition) {
 	for _, id := range slices.Concat(live.Replicas, planned.Replicas) {
-		d, has := f.Broker(id), slices.Contains(live.Replicas, id)
+		d := f.Broker(id)
+		if d == nil {
+			continue
+		}
+		hasReplica := slices.Contains(live.Replicas, id)
+		willHaveReplica := slices.Contains(planned.Replicas, id)
 		switch {
-		case d == nil:
-		case d.isDeclared && has:
+		case d.isDeclared && hasReplica: // Its use is the sum of its replicas, so that is unknown, too.
 			f.brokers.Set(id, nil)
-		case has != slices.Contains(planned.Replicas, id):
+		case hasReplica != willHaveReplica:
 			d.MovesUnknownSizes = true
 		}
 	}
@@ -182,10 +186,12 @@ func (f *DiskForecast) addPlanned(in *Inheritance, live, planned *Topic) {
 	for i := range planned.Partitions {
 		p := &planned.Partitions[i]
 		for _, id := range p.Replicas {
-			f.eachDisk(p, id, cmp.Or(p.Future[id].Path, p.LogDirs.On(id)), func(d *Disk) {
+			finalDir := cmp.Or(p.Future[id].Path, p.LogDirs.On(id))
+			f.eachDisk(p, id, finalDir, func(d *Disk) {
 				d.Planned += p.Size.Bytes
 				if partitions != nil && partitions[i] != (growth{}) {
-					d.addGrowth(topicOnDisk{name: planned.Name, isChanged: isChanged}, &partitions[i], slices.Contains(p.Removing, id))
+					isLeaving := slices.Contains(p.Removing, id)
+					d.addGrowth(topicOnDisk{name: planned.Name, isChanged: isChanged}, &partitions[i], isLeaving)
 				}
 			})
 		}
@@ -210,18 +216,19 @@ func (d *Disk) addGrowth(topic topicOnDisk, g *growth, isLeaving bool) {
 //
 // Among the logs at their retention limit, only the topic that grows most is included. The partitions of a topic fill
 // their segments at about the same time, but different topics do not.
-func (d *Disk) growthAfter(after time.Duration, counts func(ramp) bool) int64 {
+func (d *Disk) growthAfter(elapsed time.Duration, counts func(ramp) bool) int64 {
 	var lasting, largestCycle float64
 	for i := range d.topics {
 		cycle := 0.0
 		for _, g := range d.topics[i].replicas {
-			r, _ := g.at(after)
-			switch {
-			case !counts(r):
-			case g.isCyclic:
-				cycle += r.after(after)
-			default:
-				lasting += r.after(after)
+			r, _ := g.at(elapsed)
+			if !counts(r) {
+				continue
+			}
+			if g.isCyclic {
+				cycle += r.after(elapsed)
+			} else {
+				lasting += r.after(elapsed)
 			}
 		}
 		largestCycle = max(largestCycle, cycle)
@@ -258,7 +265,8 @@ func (d *Disk) WithBriefRatesFor(limit time.Duration) *Disk {
 	out.topics = slices.Clone(d.topics)
 	for i := range out.topics {
 		out.topics[i].replicas = lists.Map(d.topics[i].replicas, func(g *growth) *growth {
-			if !g.isBrief || g.trend.after(limit) == g.trend.bytes {
+			endsWithinLimit := g.trend.after(limit) == g.trend.bytes
+			if !g.isBrief || endsWithinLimit {
 				return g
 			}
 			short := *g

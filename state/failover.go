@@ -88,7 +88,7 @@ func (t *traffic) worstGroup(nameOf func(*Broker) string) (worst *Peak, failed s
 		return nil, ""
 	}
 	for _, name := range names {
-		if peak := t.peakWithout(members[name]); higher(worst, peak) == peak {
+		if peak := t.peakWithout(members[name]); worst == nil || peak.NetworkOut > worst.NetworkOut {
 			worst, failed = peak, name
 		}
 	}
@@ -217,6 +217,7 @@ func (live *liveBrokers) addReplicas(s *partitionTraffic, was, p *Partition) {
 		case state.CanLead() && id == p.Leader:
 			s.replicas = slices.Insert(s.replicas, 0, at)
 			s.electable++
+		// If was is p, the layout is the measured one, in which this replica does not lag.
 		case state.CanLead() && (was == p || b.ReplicaState(was) != Lagging):
 			s.replicas = slices.Insert(s.replicas, s.electable, at)
 			s.electable++
@@ -266,6 +267,7 @@ func (t *traffic) sendsWithout(failed []BrokerID) []int64 {
 		if at < 0 || down[at] {
 			continue
 		}
+		// Take the broker's partitions out of the sums, and add them again as they are without that broker.
 		for _, s := range t.partitionsOn[at] {
 			s.addTo(sends, down, -1)
 		}
@@ -280,18 +282,18 @@ func (t *traffic) sendsWithout(failed []BrokerID) []int64 {
 // addTo finds the broker that leads the partition while the marked brokers are down, and adds the partition's rate to
 // that broker's entry in sends. With a sign of -1, it subtracts the rate instead.
 func (s *partitionTraffic) addTo(sends []int64, down []bool, sign int64) {
-	leader, left := int32(-1), 0
+	leader, online := int32(-1), 0
 	for i, at := range s.replicas {
 		if down[at] {
 			continue
 		}
-		left++
-		if left == 1 && i < s.electable {
+		online++
+		if online == 1 && i < s.electable { // The first replica that is up leads, if Kafka can elect it.
 			leader = at
 		}
 	}
 	if leader >= 0 {
-		sends[leader] += sign * s.rate(left)
+		sends[leader] += sign * s.rate(online)
 	}
 }
 

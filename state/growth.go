@@ -94,9 +94,9 @@ func growthOfTopic(in *Inheritance, live, planned *Topic) (partitions []growth, 
 		case exists && followsRetention:
 			partitions[i] = growthOf(&live.Partitions[i], was, now)
 			partitions[i].addSurge(&live.Partitions[i], now)
-		case exists && live.Partitions[i].hasMeanRate():
+		case exists && live.Partitions[i].hasMeanRate(): // A compacted or purged log has no trend, but it can surge.
 			partitions[i].addSurge(&live.Partitions[i], now)
-		case followsRetention:
+		case followsRetention: // The partition is new.
 			partitions[i] = growthOfNew(&live.Partitions[0], was, now)
 		}
 	}
@@ -165,10 +165,13 @@ func guessedGrowth(p *Partition, was Limit, now Retention) growth {
 	switch {
 	case was == now.Local || size == 0:
 		return growth{}
+	// The log is at its size limit, and that limit rises. It fills the new room at an unknown speed.
 	case was.IsReachedBy(p.Size) && now.Local.Bytes > was.Bytes && !math.IsInf(room, 1):
 		return growth{trend: ramp{bytes: room}, basis: SizesOnly}
+	// The retention time rises, and the measured rate is higher than the size of the log implies.
 	case now.Local.Seconds > was.Seconds && rate*was.Seconds > size:
 		return growth{trend: ramp{bytes: min(rate*(now.Local.Seconds-was.Seconds), room), rate: rate}, basis: UnsteadyRates}
+	// The log holds the writes of the old retention time, which gives its rate.
 	case was.Seconds > 0 && !math.IsInf(was.Seconds, 1):
 		rate = size / was.Seconds
 		return growth{trend: ramp{bytes: min(rate*(now.Local.Seconds-was.Seconds), room), rate: rate}, basis: SizesOnly}
@@ -180,7 +183,8 @@ func guessedGrowth(p *Partition, was Limit, now Retention) growth {
 func (g *growth) addSurge(p *Partition, r Retention) {
 	rate := float64(p.CurrentWriteRate.BytesPerSecond)
 	isOrdinary := p.hasMeanRate() && rate <= 2*float64(p.WriteRate.BytesPerSecond)
-	if size := float64(p.Size.Bytes); p.Size.Known && !isOrdinary && r.peakAt(rate) > size {
+	size := float64(p.Size.Bytes)
+	if p.Size.Known && !isOrdinary && r.peakAt(rate) > size {
 		g.surge = ramp{bytes: min(r.peakAt(rate)-size, rate*surgePeriod.Seconds()), rate: rate}
 		g.isCyclic = size >= 0.9*r.Local.BytesAt(rate)
 	}
@@ -196,8 +200,12 @@ func (p *Partition) hasMeanRate() bool { return p.WriteRate.Known && p.TrafficPe
 func (p *Partition) hasSteadyRate(r Retention) bool {
 	coversDay := p.TrafficPeriod >= Day && !p.WriteRate.Approximate
 	startMoves := p.Offsets != nil && p.Offsets.Earliest > 0
-	if !p.WriteRate.Known || coversDay || !startMoves || r.Local.IsReachedBy(p.Size) {
-		return p.WriteRate.Known
+	if !p.WriteRate.Known {
+		return false
+	}
+	// If the log is at its size limit, that explains why its start moves.
+	if coversDay || !startMoves || r.Local.IsReachedBy(p.Size) {
+		return true
 	}
 	// covered is how many seconds of writes the log holds at this rate.
 	covered := float64(p.Size.Bytes) / float64(max(1, p.WriteRate.BytesPerSecond))
@@ -228,7 +236,9 @@ func growthOfNew(sibling *Partition, was, now Retention) growth {
 // age.
 func growthOfNewTopic(t *Topic, r Retention) growth {
 	isOwnLimit := t.Config[RetentionBytes].Source == SourceTopic || t.Config[LocalRetentionBytes].Source == SourceTopic
-	if math.IsInf(r.peak(), 1) || (!isOwnLimit && !math.IsInf(r.Local.Seconds, 1)) {
+	hasSizeLimit := !math.IsInf(r.peak(), 1)
+	expiresByAge := !math.IsInf(r.Local.Seconds, 1)
+	if !hasSizeLimit || (!isOwnLimit && expiresByAge) {
 		return growth{}
 	}
 	return growth{trend: ramp{bytes: r.peak()}, basis: SizesOnly}

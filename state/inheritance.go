@@ -137,7 +137,8 @@ var retentionUnits = []struct {
 // unit. It returns the zero value if the broker's configs do not show it.
 func (b *Broker) TopicDefault(key string) ConfigValue {
 	k, _ := TopicConfigNamed(key)
-	if v, ok := b.Config[k.Broker]; ok || key != RetentionMs {
+	hasOtherUnits := key == RetentionMs
+	if v, isShown := b.Config[k.Broker]; isShown || !hasOtherUnits {
 		return v
 	}
 	for _, other := range retentionUnits {

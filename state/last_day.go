@@ -1,9 +1,6 @@
 package state
 
-import (
-	"cmp"
-	"time"
-)
+import "time"
 
 // This file computes the mean rates of the last day from the partitions' logs, without waiting for
 // a measurement. A caller takes these steps:
@@ -99,11 +96,13 @@ func (s *Snapshot) MeasureLastDay(day, recent FirstRecords, samples *Samples) {
 			next, isAnswered := recent[tp]
 			log.recent = next
 			var w writes
-			if isAnswered || log.shows != partOfDay {
+			needsRecent := log.shows == partOfDay
+			if isAnswered || !needsRecent {
 				w = log.writes()
 			}
 			p.setRates(w)
-			if current := log.sampledWrites(); p.isOnAny(tight) {
+			if p.isOnAny(tight) {
+				current := log.sampledWrites()
 				p.CurrentWriteRate = rateOf(current.records, current.recordSize, current.period)
 			}
 		}
@@ -158,12 +157,13 @@ func (s *Snapshot) dayLog(t *Topic, p *Partition, day FirstRecords) dayLog {
 	case !t.allowsTimeLookup():
 		l.shows = notLookedUp
 	case !isAnswered || first.Offset > l.Latest: // An offset past the end means that the log was truncated.
+		l.shows = unanswered
 	case first.At.IsZero():
 		l.shows = noneOfDay
 	case l.age < -maxClockSkew:
 		l.shows = futureTime
 	case first.Offset > l.Earliest && !t.Compacted():
-		l.shows = wholeDay
+		l.shows = wholeDay // An older record is still there, so retention has removed none of the day.
 	default:
 		l.shows = partOfDay
 	}
@@ -182,8 +182,16 @@ func (l dayLog) needsSample() bool {
 // removes offsets, but keeps their bytes until the whole segment can be deleted. A log counts as
 // purged if it starts later than its retention explains.
 func (l dayLog) hasRemovedRecords() bool {
-	isPurged := l.Earliest > 0 && l.age.Seconds() < l.topic.shownRetention().Local.Seconds/2 && !l.isAtByteLimit()
-	return l.topic.Compacted() || isPurged
+	return l.topic.Compacted() || l.isPurged()
+}
+
+// isPurged reports whether the log has lost its first records, although neither limit of its retention is near.
+func (l dayLog) isPurged() bool {
+	if l.Earliest <= 0 {
+		return false
+	}
+	retention := l.topic.shownRetention().Local.Seconds
+	return l.age.Seconds() < retention/2 && !l.isAtByteLimit()
 }
 
 // isAtByteLimit reports whether the log is so large that retention by size may have shortened it.
@@ -276,7 +284,9 @@ func (l dayLog) compactedWrites() writes {
 	if l.At.Sub(l.recent.At) < Day {
 		return writes{records: l.Latest - l.Earliest, recordSize: l.meanRecordSize(), period: Day, approximate: true}
 	}
-	return writes{period: Day, approximate: l.recent.At.IsZero() || l.recent.Offset < l.Latest-2}
+	const recordAndMarker = 2
+	isCertainlyIdle := !l.recent.At.IsZero() && l.recent.Offset >= l.Latest-recordAndMarker
+	return writes{period: Day, approximate: !isCertainlyIdle}
 }
 
 // localWrites estimates the writes of a tiered log as its local records over its local retention
@@ -296,7 +306,8 @@ func (l dayLog) localWrites() (writes, bool) {
 	records := l.Latest - l.Earliest
 	mostPlausible := maxSampleRatio * retention * float64(sample.records) / sample.period.Seconds()
 	isTooLarge := sample.records > 0 && float64(records) > mostPlausible
-	if !isAtLimit || hasBacklog || isTooLarge || float64(l.Size.Bytes) < minSegments*segment {
+	hasFewSegments := float64(l.Size.Bytes) < minSegments*segment
+	if !isAtLimit || hasBacklog || isTooLarge || hasFewSegments {
 		return writes{}, false
 	}
 	return writes{records: records, recordSize: l.meanRecordSize(), period: seconds(retention), approximate: true}, true
@@ -325,7 +336,8 @@ func (p *Partition) setRates(w writes) {
 	p.TrafficPeriod = wholeSeconds(w.period)
 	if p.Offsets.Committed != nil {
 		recordsPerDay := float64(w.records) * Day.Seconds() / w.period.Seconds()
-		p.ReadRate = KnownRate(min(maxRate, p.WriteRate.BytesPerSecond*p.Offsets.groupsWithin(recordsPerDay)))
+		readers := p.Offsets.groupsWithin(recordsPerDay)
+		p.ReadRate = KnownRate(min(maxRate, p.WriteRate.BytesPerSecond*readers))
 	}
 	p.markApproximate(w.approximate)
 }
@@ -335,7 +347,8 @@ func (p *Partition) setRates(w writes) {
 // reads once a night.
 func (o *Positions) groupsWithin(records float64) (n int64) {
 	for _, at := range o.Committed {
-		if at >= max(1, *cmp.Or(o.Start, &o.Earliest)) && float64(o.Latest-at) <= records {
+		isReading := at > 0 && at >= o.firstReadable()
+		if isReading && float64(o.Latest-at) <= records {
 			n++
 		}
 	}

@@ -189,11 +189,12 @@ type ReplicaSize struct {
 // broker has no such replica.
 func (b BrokerLogDirs) Find(tp TopicPartition) (dir, future string) {
 	for _, r := range b.Replicas {
-		switch {
-		case r.TopicPartition != tp:
-		case r.Future:
+		if r.TopicPartition != tp {
+			continue
+		}
+		if r.Future {
 			future = r.Dir
-		default:
+		} else {
 			dir = r.Dir
 		}
 	}

@@ -129,13 +129,13 @@ func (p *Partition) normalize() error {
 		return errors.New("a move would remove all replicas")
 	}
 	p.LogDirs.Sort()
-	// Offline and ELR can come from another response than the replicas, so they
-	// may name a broker that is no longer a replica.
 	return cmp.Or(
 		p.checkFigures(),
 		sortSet("isr", &p.ISR, p.Replicas),
 		sortSet("adding", &p.Adding, p.Replicas),
 		sortSet("removing", &p.Removing, p.Replicas),
+		// Offline and ELR can come from another response than the replicas, so they may name a broker that is no
+		// longer a replica. Checking each against itself allows any broker.
 		sortSet("offline", &p.Offline, p.Offline),
 		sortSet("elr", &p.ELR, p.ELR),
 	)
@@ -171,7 +171,7 @@ func (p *Partition) checkFigures() error {
 // nil. Errors call the set by the given name.
 func sortSet(name string, set *[]BrokerID, among []BrokerID) error {
 	if len(*set) == 0 {
-		if *set != nil {
+		if *set != nil { // A normalized snapshot can be shared, so it must not be written to.
 			*set = nil
 		}
 		return nil

@@ -101,7 +101,10 @@ func (s *Snapshot) HostedFactor(t *Topic) (factor int) {
 	for i := range t.Partitions {
 		p := &t.Partitions[i]
 		mayBeMoving := movesUnknown && len(p.OutOfSync()) > 0
-		if n := len(p.Target()); !mayBeMoving && (factor == 0 || n < factor) {
+		if mayBeMoving {
+			continue
+		}
+		if n := len(p.Target()); factor == 0 || n < factor {
 			factor = n
 		}
 	}

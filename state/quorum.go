@@ -17,7 +17,9 @@ func (s *Snapshot) IsVoter(id BrokerID) bool {
 // MissingVoters returns the voters that are down or lag, sorted. A broker that was unregistered keeps its vote.
 func (s *Snapshot) MissingVoters() (missing []BrokerID) {
 	for _, v := range s.Voters {
-		if b := s.Broker(v.ID); !v.CaughtUp || (b != nil && !b.Alive) {
+		b := s.Broker(v.ID) // It is nil for a node that is only a controller.
+		isDown := b != nil && !b.Alive
+		if !v.CaughtUp || isDown {
 			missing = append(missing, v.ID)
 		}
 	}

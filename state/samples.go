@@ -68,6 +68,7 @@ func (g *logGrowth) add(before, after LogReading) {
 	bytes, records := after.Size.Bytes-before.Size.Bytes, after.Latest-before.Latest
 	switch {
 	case !before.Size.Known || !after.Size.Known || records < 0:
+		return // A size is unknown, or the log was truncated.
 	case bytes < 0:
 		g.hasShrunk = g.hasShrunk || records > 0
 	default:

@@ -46,6 +46,7 @@ func (b *Broker) skipsTiered() bool { return isTrue(b.Config[SkipTieredConfig]) 
 // SkipTieredConfig, the replica asks the leader for the first offset that is not uploaded yet. A leader without local
 // records has no such offset, as seen on Kafka 4.4. The broker can be nil.
 func (t *Topic) CannotStartCopy(p *Partition, to *Broker) bool {
+	// An empty local log that starts after offset 0 has had records. Without offsets, assume that it has.
 	isAllRemote := p.Size == KnownSize(0) && (p.Offsets == nil || p.Offsets.Earliest > 0)
 	return isAllRemote && t.Tiered() && to != nil && to.skipsTiered()
 }
@@ -102,6 +103,7 @@ func (t *Topic) RemoteSize() Size {
 	if remote == 0 {
 		return Size{Known: known}
 	}
+	// All local records of the topic count as one log that starts at offset 0.
 	local := LogReading{Size: t.Size()}
 	for i := range t.Partitions {
 		local.Latest += t.Partitions[i].Offsets.Latest - t.Partitions[i].Offsets.Earliest

@@ -97,6 +97,14 @@ type Positions struct {
 	Committed map[string]int64 `json:"committed,omitzero"`
 }
 
+// firstReadable returns Start if that is known, and otherwise the first offset on the leader's disk.
+func (o *Positions) firstReadable() int64 {
+	if o.Start != nil {
+		return *o.Start
+	}
+	return o.Earliest
+}
+
 // Compacted reports whether the topic's cleanup.policy is known to include compaction.
 func (t *Topic) Compacted() bool { return Compacts(t.Config[CleanupPolicy].Value) }
 
@@ -145,7 +153,8 @@ func rateOf(records int64, size float64, period time.Duration) Rate {
 	case size <= 0:
 		return Rate{}
 	}
-	return KnownRate(int64(max(1, min(maxRate, math.Round(float64(records)*size/period.Seconds())))))
+	bytesPerSecond := math.Round(float64(records) * size / period.Seconds())
+	return KnownRate(int64(max(1, min(maxRate, bytesPerSecond))))
 }
 
 // wholeSeconds rounds a period to whole seconds, at least one, as snapshot documents store it.
@@ -189,8 +198,9 @@ func (s *Snapshot) MeasureTraffic(earlier *Snapshot, samples *Samples) {
 		}
 		size := recordSize(before, after)
 		isCompacted := topic.Compacted()
-		if _, growth := samples.of(tp); isCompacted {
-			if growth.records == 0 {
+		if isCompacted {
+			_, growth := samples.of(tp)
+			if growth.records == 0 { // The sample saw no writes, so the two snapshots must do.
 				growth.add(before, after)
 			}
 			size = growth.recordSize(after)
@@ -203,7 +213,8 @@ func (s *Snapshot) MeasureTraffic(earlier *Snapshot, samples *Samples) {
 			p.ReadRate = rateOf(recordsRead(was.Offsets, p.Offsets, period), size, period)
 		}
 		p.TrafficPeriod = s.TrafficPeriod
-		p.markApproximate(isCompacted && p.WriteRate.BytesPerSecond+p.ReadRate.BytesPerSecond > 0)
+		hasTraffic := p.WriteRate.BytesPerSecond+p.ReadRate.BytesPerSecond > 0
+		p.markApproximate(isCompacted && hasTraffic) // A rate of 0 does not depend on the estimated record size.
 	}
 }
 
@@ -213,7 +224,9 @@ func (s *Snapshot) MeasureTraffic(earlier *Snapshot, samples *Samples) {
 func (s *Snapshot) MeasureGrowth(earlier *Snapshot, period time.Duration) {
 	for tp, p := range s.Partitions {
 		if was := earlier.Partition(tp); was != nil && was.Size.Known && p.Size.Known {
-			p.WriteRate, p.TrafficPeriod = rateOf(p.Size.Bytes-was.Size.Bytes, 1, period), wholeSeconds(period)
+			const recordSize = 1 // rateOf takes records, so each byte counts as one.
+			p.WriteRate = rateOf(p.Size.Bytes-was.Size.Bytes, recordSize, period)
+			p.TrafficPeriod = wholeSeconds(period)
 			p.markApproximate(true)
 		}
 	}
@@ -269,7 +282,7 @@ func recordsRead(before, after *Positions, elapsed time.Duration) int64 {
 		if !known {
 			from = before.Latest // By default, a new group starts at the end of the log.
 		}
-		from = max(from, *cmp.Or(before.Start, &before.Earliest))
+		from = max(from, before.firstReadable())
 		to = min(to, after.Latest)
 		keepsUp := before.Latest-from <= uncommitted && after.Latest-to <= uncommitted
 		switch {

@@ -180,7 +180,11 @@ func (s *Snapshot) shownDefaults() map[string]string {
 				shown[key.Name] = v.Value
 			}
 		}
-		for i := 0; i < len(s.Topics) && key.Topic != "" && shown[key.Name] == ""; i++ {
+		if key.Topic == "" {
+			continue
+		}
+		// If no broker shows the value, take it from the first topic that inherits it.
+		for i := 0; i < len(s.Topics) && shown[key.Name] == ""; i++ {
 			if v := s.Topics[i].Config[key.Topic]; v.Source == SourceCluster {
 				shown[key.Name] = v.Value
 			}

@@ -93,15 +93,15 @@ func withNames(acls, named []state.ACL) []state.ACL {
 	named = slices.DeleteFunc(state.SortedACLs(named), func(acl state.ACL) bool { return acl.Principal == state.AnyUser })
 	added := state.ACLsWithout(named, acls)
 	// For each rule, this map holds the count of its new names minus the count of its numbered principals.
-	names := map[state.ACL]int{}
+	spareNames := map[state.ACL]int{}
 	for _, acl := range added {
-		names[rule(acl)]++
+		spareNames[rule(acl)]++
 	}
 	numbers := slices.DeleteFunc(state.ACLsWithout(acls, named), func(acl state.ACL) bool { return !isNumbered(acl) })
 	for _, acl := range numbers {
-		names[rule(acl)]--
+		spareNames[rule(acl)]--
 	}
-	replaced := slices.DeleteFunc(numbers, func(acl state.ACL) bool { return names[rule(acl)] < 0 })
+	replaced := slices.DeleteFunc(numbers, func(acl state.ACL) bool { return spareNames[rule(acl)] < 0 })
 	return state.SortedACLs(state.ACLsWithout(acls, replaced), added)
 }
 

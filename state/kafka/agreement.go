@@ -80,9 +80,9 @@ func (c *Client) topicsFromTwo(
 	unasked := c.brokers.rankedAlive()
 	answers := make(chan answer, len(unasked))
 	pending := 0
-	askNext := func() bool {
+	askNext := func() {
 		if len(unasked) == 0 {
-			return false
+			return
 		}
 		id := unasked[0].ID
 		unasked = unasked[1:]
@@ -91,7 +91,6 @@ func (c *Client) topicsFromTwo(
 			s, err := c.topicsFrom(ctx, id, nil)
 			answers <- answer{id: id, snapshot: s, err: err}
 		}()
-		return true
 	}
 	askNext()
 	askNext()
@@ -115,9 +114,11 @@ func (c *Client) topicsFromTwo(
 				tooSlow = time.Tick(max(slowBrokerTimeout, 2*time.Since(began)))
 			}
 		case <-tooSlow:
-			if pending > 1 || !askNext() {
+			hasAskedThird := pending > 1
+			if hasAskedThird || len(unasked) == 0 {
 				return first, from, nil, nil
 			}
+			askNext()
 		}
 	}
 	if first == nil { // The bootstrap address may still answer.

@@ -44,6 +44,7 @@ func (d *directory) update(m *kmsg.MetadataResponse) {
 	for _, listed := range m.Brokers {
 		id := state.BrokerID(listed.NodeID)
 		b := d.byID[id]
+		// A broker that is listed again starts afresh, so that its old failure does not make requests fail at once.
 		isBack := b != nil && !slices.Contains(d.live, b) && b.Health() == connection.Failing
 		if b == nil || b.Address != addressOf(listed) || isBack {
 			if b != nil {

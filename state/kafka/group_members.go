@@ -85,16 +85,23 @@ func describeBatch(
 ) (groups []state.Group) {
 	switch groupType {
 	case state.ShareGroup, state.StreamsGroup:
+		return nil // AddMembers reads these one by one.
 	case state.ConsumerGroup:
 		resp, err := (&kmsg.ConsumerGroupDescribeRequest{Groups: names}).RequestWith(ctx, from)
-		for i := 0; err == nil && i < len(resp.Groups); i++ {
+		if err != nil {
+			return nil
+		}
+		for i := range resp.Groups {
 			if resp.Groups[i].ErrorCode == 0 {
 				groups = append(groups, consumerGroup(&resp.Groups[i]))
 			}
 		}
 	default:
 		resp, err := (&kmsg.DescribeGroupsRequest{Groups: names}).RequestWith(ctx, from)
-		for i := 0; err == nil && i < len(resp.Groups); i++ {
+		if err != nil {
+			return nil
+		}
+		for i := range resp.Groups {
 			if resp.Groups[i].ErrorCode == 0 {
 				groups = append(groups, classicGroup(&resp.Groups[i]))
 			}

@@ -96,7 +96,7 @@ func (c *Client) describeGroup(ctx context.Context, from requester, listing stat
 		return describeShareGroup(ctx, from, listing)
 	case state.StreamsGroup:
 		return describeStreamsGroup(ctx, from, listing)
-	case state.ClassicGroup:
+	case state.ClassicGroup: // It is read below, like a group of unknown type.
 	}
 	group, err := readClassicGroup(ctx, from, listing.Name)
 	if err == nil {
@@ -105,7 +105,8 @@ func (c *Client) describeGroup(ctx context.Context, from requester, listing stat
 	if listing.Type == "" && errors.Is(err, kerr.GroupIDNotFound) && c.supports(kmsg.ConsumerGroupDescribe.Int16()) {
 		// Brokers that have the new protocol turned off refuse this request. The error of the first
 		// request is then more useful.
-		if other, otherErr := describeConsumerGroup(ctx, from, listing.Name); otherErr == nil || isUnanswered(otherErr) {
+		other, otherErr := describeConsumerGroup(ctx, from, listing.Name)
+		if otherErr == nil || isUnanswered(otherErr) {
 			return other, otherErr
 		}
 	}

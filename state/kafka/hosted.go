@@ -78,21 +78,23 @@ func inferMoves(s *state.Snapshot) {
 // result says why. Kafka cannot validate a reassignment without starting it, so ReassignmentDenial
 // sends an empty request, which changes nothing.
 func (c *Client) ReassignmentDenial(ctx context.Context) (denial, err error) {
-	denial = c.readFromController(ctx, func(from requester) error {
+	failure := c.readFromController(ctx, func(from requester) error {
 		_, err := c.sendReassignments(ctx, from, nil)
 		return err
 	})
-	if !state.CauseOf(denial).IsDenial() {
-		return nil, denial
+	if !state.CauseOf(failure).IsDenial() {
+		return nil, failure // It is nil if the cluster has accepted the request.
 	}
-	if !lacksRight(denial) {
-		return denial, nil
+	if !lacksRight(failure) {
+		return failure, nil
 	}
-	switch allowed, err := c.clusterOperations(ctx); {
+	// The cluster says that a right is missing. Find out whether that is true.
+	allowed, err := c.clusterOperations(ctx)
+	switch {
 	case err != nil && !state.CauseOf(err).IsDenial():
 		return nil, err
 	case allowed != nil && allowed.has(state.OpAlter): // With this right, Apache Kafka accepts the request.
-		return denial, nil
+		return failure, nil
 	}
 	return nil, nil
 }

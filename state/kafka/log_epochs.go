@@ -92,7 +92,10 @@ func (c *logContents) add(m message) {
 func (c *logContents) has(m message) bool {
 	p, _ := parseKey(m.key)
 	found, exists := c.messages[p]
-	return exists == (m.value != nil) && bytes.Equal(found.value, m.value)
+	if isTombstone := m.value == nil; isTombstone {
+		return !exists
+	}
+	return exists && bytes.Equal(found.value, m.value)
 }
 
 // start returns the offset of the oldest message that is not deleted. No reader needs an earlier one.
@@ -146,7 +149,9 @@ func (c *logContents) latest() (last recordID, texts [][]byte) {
 			continue
 		}
 		valid[p.recordID] = record{pieces: pieces, previous: previous}
-		if cmp.Or(cmp.Compare(p.epoch.number, last.epoch.number), cmp.Compare(began[last.epoch], began[p.epoch])) >= 0 {
+		isHigherEpoch := p.epoch.number > last.epoch.number
+		winsTie := p.epoch.number == last.epoch.number && began[p.epoch] <= began[last.epoch]
+		if isHigherEpoch || winsTie { // Within one epoch, the later record wins the tie.
 			last = p.recordID
 		}
 	}

@@ -71,7 +71,8 @@ func (l *Log) leader(ctx context.Context) (state.BrokerID, error) {
 	if err != nil {
 		return 0, err
 	}
-	switch p := s.Partition(state.TopicPartition{Topic: l.opts.Topic}); {
+	p := s.Partition(state.TopicPartition{Topic: l.opts.Topic})
+	switch {
 	case s.IsUnread(state.PartTopic):
 		return 0, kafkaError(kerr.TopicAuthorizationFailed.Code, nil)
 	case p == nil || p.Leader == state.NoLeader:
@@ -125,7 +126,8 @@ func (l *Log) fetchFrom(ctx context.Context, leader state.BrokerID, offset int64
 // because kafka-go expects that.
 func decodeRecords(batches []byte) (kafka.RecordReader, error) {
 	var set protocol.RecordSet
-	_, err := set.ReadFrom(bytes.NewBuffer(append(binary.BigEndian.AppendUint32(nil, uint32(len(batches))), batches...)))
+	length := binary.BigEndian.AppendUint32(nil, uint32(len(batches)))
+	_, err := set.ReadFrom(bytes.NewBuffer(append(length, batches...)))
 	if set.Records == nil {
 		return kafka.NewRecordReader(), err
 	}

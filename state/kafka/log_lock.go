@@ -63,7 +63,9 @@ func claimOf(m kmsg.DescribeGroupsResponseGroupMember) (c claim, isAssigned bool
 	var assignment kmsg.ConsumerMemberAssignment
 	var subscription kmsg.ConsumerMemberMetadata
 	_ = subscription.ReadFrom(m.ProtocolMetadata) // A member that is not ballast claims nothing.
-	return readClaim(subscription.UserData), assignment.ReadFrom(m.MemberAssignment) == nil && len(assignment.Topics) > 0
+	err := assignment.ReadFrom(m.MemberAssignment)
+	isAssigned = err == nil && len(assignment.Topics) > 0
+	return readClaim(subscription.UserData), isAssigned
 }
 
 func (l *Log) readLockGroup(ctx context.Context) (group *kmsg.DescribeGroupsResponseGroup, err error) {
@@ -148,7 +150,8 @@ func (l *Log) takeLock(ctx context.Context, c claim, seen holderReading) (*group
 		l.queued = lock
 		return nil, "", &LogHeldError{Topic: l.opts.Topic, Holder: seen.who}
 	}
-	defer l.connectProducer(ctx)()
+	stopConnecting := l.connectProducer(ctx)
+	defer stopConnecting()
 	return l.awaitAssignment(ctx, lock)
 }
 
@@ -207,6 +210,7 @@ func (l *Log) awaitAssignment(ctx context.Context, lock *groupLock) (*groupLock,
 	if err == nil {
 		return lock, generation.MemberID, nil
 	}
+	// A member that preempts has lost nothing yet, and stays in the group until the holder leaves.
 	if errors.Is(err, errHeldByAnother) && lock.knownLoss() == nil {
 		l.queued = lock
 	} else {
@@ -276,6 +280,7 @@ func (g *groupLock) noteUnassigned() {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.generation = nil
+	// A member that preempts waits for its first assignment. For any other member, the lock is lost.
 	g.queued = g.preempts && g.assignments == 0
 	if !g.queued {
 		g.lost = cmp.Or(g.lost, errHeldByAnother)
@@ -377,6 +382,7 @@ func (g *groupLock) AssignGroups(members []kafka.GroupMember, _ []kafka.Partitio
 			preemptor = m.ID
 		}
 	}
-	out[cmp.Or(holder, preemptor, members[0].ID)][g.topic] = []int{0}
+	winner := cmp.Or(holder, preemptor, members[0].ID)
+	out[winner][g.topic] = []int{0}
 	return out
 }

@@ -76,7 +76,8 @@ func (l *Log) catchUp(ctx context.Context) error {
 	end, err := l.read(ctx, from, func(m message) bool {
 		l.contents.add(m)
 		messages++
-		return l.contents.newest > 0 || messages < maxForeignMessages
+		isJournal := l.contents.newest > 0
+		return isJournal || messages < maxForeignMessages
 	})
 	if messages > 0 && l.contents.newest == 0 {
 		l.contents = logContents{}
@@ -190,25 +191,30 @@ func isRetriable(err error) bool {
 // lock was lost meanwhile, since the next holder may not have read them.
 func (l *Log) write(ctx context.Context, messages []message) error {
 	if l.lock == nil {
-		return l.Held(ctx)
+		return l.Held(ctx) // Its error says that the lock is not held.
 	}
-	var err error
-	for err == nil && len(messages) > 0 {
-		n := l.batchLength(messages)
-		if err = l.lock.knownLoss(); err == nil {
-			err = l.writeBatch(ctx, messages[:n])
-		}
-		messages = messages[n:]
-	}
-	if err == nil {
-		err = l.Held(ctx)
-	}
+	err := l.writeAndConfirm(ctx, messages)
 	if err != nil {
 		// The epoch may now end in half a record, or in a record that is still in transit. So the next record needs a
 		// new epoch.
 		l.epochIsOpen = false
 	}
 	return err
+}
+
+// writeAndConfirm writes messages in as many requests as they need, and then confirms the lock.
+func (l *Log) writeAndConfirm(ctx context.Context, messages []message) error {
+	for len(messages) > 0 {
+		n := l.batchLength(messages)
+		if err := l.lock.knownLoss(); err != nil {
+			return err
+		}
+		if err := l.writeBatch(ctx, messages[:n]); err != nil {
+			return err
+		}
+		messages = messages[n:]
+	}
+	return l.Held(ctx)
 }
 
 // batchLength returns how many messages from the start of the list fit into one request. The result
@@ -256,8 +262,11 @@ func (l *Log) writeBatch(ctx context.Context, messages []message) error {
 			return fmt.Errorf("writing to the journal's topic %q: %w", l.opts.Topic, fromKafkaGo(err))
 		}
 		arrived, readErr := l.haveArrived(ctx, messages)
-		if arrived || readErr != nil {
+		if readErr != nil {
 			return readErr
+		}
+		if arrived {
+			return nil
 		}
 		if sleep(ctx, 100*time.Millisecond) != nil {
 			return l.unavailable(connection.ExplainFailure(ctx, err))

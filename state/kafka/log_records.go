@@ -64,7 +64,9 @@ func (l *Log) Checkpoint(ctx context.Context, record []byte) error {
 		return err
 	}
 	l.start = l.contents.start()
-	if replaced > maxItems+len(record)/messageOverhead {
+	// A second checkpoint costs one more request, and the bytes of the record.
+	checkpointCost := maxItems + len(record)/messageOverhead // in tombstones
+	if replaced > checkpointCost {
 		// Readers start at the checkpoint, so they would have to fetch all these tombstones. Write
 		// a second checkpoint after the tombstones, so that readers can skip them.
 		return l.Checkpoint(ctx, record)
@@ -109,6 +111,7 @@ func (l *Log) writeRecord(ctx context.Context, previous recordID, record []byte)
 		if err := l.write(ctx, l.split(id, previous.epoch, record)); err != nil {
 			return err
 		}
+		// write has confirmed the lock, which closes the epoch if this Log has become a new member.
 		if !l.epochIsOpen {
 			return errRejoined
 		}

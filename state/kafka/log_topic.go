@@ -74,7 +74,12 @@ func (l *Log) checkGroupsWork(ctx context.Context) error {
 func (c *Client) WhyNoGroups(ctx context.Context) string {
 	const key = "offsets.topic.replication.factor"
 	s, err := c.topicsFrom(ctx, anyBroker, []string{"__consumer_offsets"})
-	if err != nil || len(s.Topics)+len(s.Unread) > 0 || len(s.Brokers) == 0 || len(s.Brokers) >= logReplicas {
+	if err != nil {
+		return ""
+	}
+	topicMayExist := len(s.Topics)+len(s.Unread) > 0
+	hasFewBrokers := len(s.Brokers) > 0 && len(s.Brokers) < logReplicas
+	if topicMayExist || !hasFewBrokers {
 		return ""
 	}
 	id := s.Brokers[0].ID
@@ -242,13 +247,15 @@ func IsLogUnwritable(s *state.Snapshot, topic string) bool {
 	for _, r := range topic {
 		hash = 31*hash + r
 	}
+	absolute := max(hash, -hash, 0) // The lowest int32 has no positive counterpart, and gives 0.
 	return slices.ContainsFunc([]string{topic, "__consumer_offsets"}, func(name string) bool {
 		t := s.Topic(name)
 		if t == nil || len(t.Partitions) == 0 {
 			return false
 		}
 		minISR, _ := t.MinISR()
-		return !s.Writable(&t.Partitions[int(max(hash, -hash, 0))%len(t.Partitions)], minISR)
+		index := int(absolute) % len(t.Partitions) // The journal's own topic has only one partition.
+		return !s.Writable(&t.Partitions[index], minISR)
 	})
 }
 
@@ -256,7 +263,7 @@ func IsLogUnwritable(s *state.Snapshot, topic string) bool {
 // show the topic yet.
 func (l *Log) readTopic(ctx context.Context, t *state.Topic) error {
 	switch {
-	case t == nil:
+	case t == nil: // There is no metadata to check.
 	case len(t.Partitions) != 1:
 		return l.notAJournal(fmt.Sprintf("it has %d partitions instead of one", len(t.Partitions)))
 	case t.Partitions[0].Leader == state.NoLeader && len(t.Partitions[0].Offline) > 0:

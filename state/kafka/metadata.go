@@ -51,7 +51,8 @@ func (c *Client) RefreshMetadata(ctx context.Context, previous *state.Snapshot) 
 func (c *Client) poll(ctx context.Context, read topicReader) (*state.Snapshot, error) {
 	s, errs, err := c.withMoves(ctx, read, c.rereadEnded)
 	isMissing := func(err error) bool { return isUnanswered(err) || errors.Is(err, state.ErrNoController) }
-	if err = cmp.Or(err, cmp.Or(lists.Filter(errs, isMissing)...), ctx.Err()); err != nil {
+	firstMissing := cmp.Or(lists.Filter(errs, isMissing)...)
+	if err = cmp.Or(err, firstMissing, ctx.Err()); err != nil {
 		return nil, err
 	}
 	return s, nil
@@ -221,7 +222,7 @@ func (c *Client) liveBrokers(ctx context.Context) (live []state.BrokerID, contro
 func addTopic(s *state.Snapshot, t *kmsg.MetadataResponseTopic, known map[string][]state.Partition) (err error) {
 	name := orEmpty(t.Topic)
 	switch t.ErrorCode {
-	case 0:
+	case 0: // The topic is added below.
 	case kerr.UnknownTopicOrPartition.Code:
 		return nil
 	case kerr.TopicAuthorizationFailed.Code:

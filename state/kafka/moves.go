@@ -69,10 +69,12 @@ func addMoves(s *state.Snapshot, before, after []state.OngoingReassignment) bool
 	consistent := true
 	// After RefreshMetadata, a topic that had no move can share its partitions with the previous snapshot. Clone them
 	// before changing them.
-	isOwn := lists.Set(lists.Map(before, func(m state.OngoingReassignment) string { return m.Topic }))
+	movingBefore := lists.Map(before, func(m state.OngoingReassignment) string { return m.Topic })
+	isUnshared := lists.Set(movingBefore)
 	for _, m := range after {
-		if t := s.Topic(m.Topic); t != nil && !isOwn[m.Topic] {
-			t.Partitions, isOwn[m.Topic] = slices.Clone(t.Partitions), true
+		if t := s.Topic(m.Topic); t != nil && !isUnshared[m.Topic] {
+			t.Partitions = slices.Clone(t.Partitions)
+			isUnshared[m.Topic] = true
 		}
 		p := s.Partition(m.TopicPartition)
 		if p == nil {
@@ -84,7 +86,7 @@ func addMoves(s *state.Snapshot, before, after []state.OngoingReassignment) bool
 	}
 	// With ZooKeeper, brokers can briefly show an ISR with brokers that are not replicas.
 	for _, p := range s.Partitions {
-		if dropNonReplicas(p) {
+		if hasDropped := dropNonReplicas(p); hasDropped {
 			consistent = false
 		}
 	}

@@ -154,7 +154,9 @@ func (c *Client) ReadLogs(
 		latest, err := c.listOffsets(ctx, ofLeader, consumerReplica, latestOffset)
 		at := time.Now()
 		var dirs state.BrokerLogDirs
-		if b := s.Broker(leader); err == nil && b != nil && b.LogDirs != nil {
+		b := s.Broker(leader)
+		reportsSizes := b != nil && b.LogDirs != nil
+		if err == nil && reportsSizes {
 			dirs, _ = c.logDirsOf(ctx, leader, slices.Collect(maps.Keys(latest))...)
 		}
 		mu.Lock()
@@ -396,7 +398,8 @@ func (c *Client) Offsets(ctx context.Context, topic string) (map[int32]state.Off
 	// s has no configs, so no query is marked as tiered, and the offsets include tiered records.
 	offsets, errs := c.partitionOffsets(ctx, s.OffsetQueries())
 	if len(offsets) < len(t.Partitions) {
-		why := cmp.Or(cmp.Or(slices.Collect(maps.Values(errs))...), errors.New("a partition has no leader"))
+		leaderErrs := slices.Collect(maps.Values(errs))
+		why := cmp.Or(cmp.Or(leaderErrs...), errors.New("a partition has no leader"))
 		return nil, fmt.Errorf("reading the offsets of topic %q: %w", topic, why)
 	}
 	out := map[int32]state.Offsets{}

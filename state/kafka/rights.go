@@ -26,21 +26,12 @@ func (c *Client) MissingRights(ctx context.Context, needed []state.Right) ([]sta
 	if err != nil && !state.CauseOf(err).IsDenial() {
 		return nil, err
 	}
-	var existing, created []string
-	for _, r := range needed {
-		switch {
-		case r.Topic == "":
-		case r.Operation != state.OpCreate:
-			existing = append(existing, r.Topic)
-		case onCluster == nil || !onCluster.has(state.OpCreate):
-			created = append(created, r.Topic)
-		}
-	}
+	existing, created := topicsToCheck(needed, onCluster)
 	allowed, err := c.topicOperations(ctx, lists.SortedUnique(existing))
 	if err != nil {
 		return nil, err
 	}
-	allowed[""] = onCluster
+	allowed[""] = onCluster // A right on the cluster has no topic.
 	mayNotCreate, err := c.deniedCreations(ctx, lists.SortedUnique(created))
 	if err != nil {
 		return nil, err
@@ -51,16 +42,37 @@ func (c *Client) MissingRights(ctx context.Context, needed []state.Right) ([]sta
 		if r.Operation == state.OpCreate {
 			denied = mayNotCreate[r.Topic]
 		}
+		if !denied {
+			continue
+		}
 		// Without Describe on the cluster, Kafka reports no cluster rights at all, as seen on Kafka 4.4. Only Alter is
 		// then known to be missing, since it implies Describe.
-		if denied && r.Topic == "" && onCluster != nil && *onCluster == 0 && r.Operation != state.OpAlter {
+		hidesClusterRights := onCluster != nil && *onCluster == 0
+		if hidesClusterRights && r.Topic == "" && r.Operation != state.OpAlter {
 			r = state.Right{Operation: state.OpDescribe}
 		}
-		if denied && !slices.Contains(missing, r) {
+		if !slices.Contains(missing, r) {
 			missing = append(missing, r)
 		}
 	}
 	return missing, nil
+}
+
+// topicsToCheck returns the topics on which rights are needed: the existing ones, and those to be created. The latter
+// need no check if the client has Create on the cluster, which allows it to create any topic.
+func topicsToCheck(needed []state.Right, onCluster *operationSet) (existing, created []string) {
+	mayCreateAny := onCluster != nil && onCluster.has(state.OpCreate)
+	for _, r := range needed {
+		if r.Topic == "" {
+			continue
+		}
+		if r.Operation != state.OpCreate {
+			existing = append(existing, r.Topic)
+		} else if !mayCreateAny {
+			created = append(created, r.Topic)
+		}
+	}
+	return existing, created
 }
 
 // deniedCreations reports for each topic whether the client lacks the right to create it. Metadata

@@ -33,7 +33,8 @@ func (c *Client) SnapshotOf(ctx context.Context, isWanted func(*state.Topic) boo
 	all := len(s.Topics)
 	s.Topics = slices.DeleteFunc(s.Topics, func(t state.Topic) bool { return isWanted != nil && !isWanted(&t) })
 	addLogDirs := func(ctx context.Context, s *state.Snapshot) []state.Unread {
-		return c.addLogDirs(ctx, s, len(s.Topics) < all)
+		isPartial := len(s.Topics) < all
+		return c.addLogDirs(ctx, s, isPartial)
 	}
 	// The readers run in parallel. Each fills in different fields, and returns what it could not
 	// read.
@@ -142,7 +143,8 @@ func (c *Client) addLogDirs(ctx context.Context, s *state.Snapshot, isPartial bo
 		b.LogDirs = dirs.Dirs
 		b.Cordoned = state.AllCordoned(dirs.Dirs)
 		answers[i] = dirs
-		if !errors.Is(err, kerr.UnsupportedVersion) || !s.Lacks(state.DescribeLogDirsAPI) {
+		isNotOffered := errors.Is(err, kerr.UnsupportedVersion) && s.Lacks(state.DescribeLogDirsAPI)
+		if !isNotOffered {
 			errs[i] = err
 		}
 	})
@@ -163,7 +165,9 @@ func (c *Client) addLogDirs(ctx context.Context, s *state.Snapshot, isPartial bo
 		}
 	}
 	unread := unreadable(state.PartLogDirs, brokerResources(s.Brokers), errs)
-	if len(only) > 0 || lists.All(answers, func(a state.BrokerLogDirs) bool { return a.Dirs == nil }) {
+	// Log dirs reveal hidden topics only if brokers have answered, and were asked about all partitions.
+	noneAnswered := lists.All(answers, func(a state.BrokerLogDirs) bool { return a.Dirs == nil })
+	if len(only) > 0 || noneAnswered {
 		return append(unread, c.unreadTopicList(ctx)...)
 	}
 	return append(unread, c.hiddenTopics(ctx, s, onlyOnDisk)...)

@@ -77,8 +77,8 @@ func (c *Client) sendCreateTopics(
 		factors[t.Topic] = t.ReplicationFactor
 	}
 	for _, t := range topics {
-		if given := factors[t.Name]; mode == validateOnly && errs[t.Name] == nil {
-			if err := checkFactor(t, given); err != nil {
+		if mode == validateOnly && errs[t.Name] == nil {
+			if err := checkFactor(t, factors[t.Name]); err != nil {
 				errs[t.Name] = err
 			}
 		}

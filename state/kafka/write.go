@@ -66,7 +66,8 @@ func (c *Client) writeTargets(
 	if b := c.brokers.withID(id); b != nil {
 		targets = append(targets, b)
 	}
-	if broker == anyBroker && (!controllerOnly || len(targets) == 0) {
+	lacksController := len(targets) == 0 // Other brokers are then the only ones left to try.
+	if broker == anyBroker && (!controllerOnly || lacksController) {
 		others := lists.Filter(c.brokers.rankedAlive(), func(b *connection.Broker) bool { return b.ID != id })
 		targets = append(targets, others...)
 	}

@@ -62,7 +62,7 @@ func matchesACL(f *kmsg.DeleteACLsRequestFilter, acl state.ACL) bool {
 	w := wireACL(acl)
 	named := is(f.ResourceName, acl.Name)
 	switch f.ResourcePatternType {
-	case kmsg.ACLResourcePatternTypeAny, w.ResourcePatternType:
+	case kmsg.ACLResourcePatternTypeAny, w.ResourcePatternType: // The name alone decides.
 	case kmsg.ACLResourcePatternTypeMatch:
 		named = named || acl.Covers(state.Resource{Kind: acl.Kind, Name: *f.ResourceName})
 	default:

@@ -37,7 +37,7 @@ func (c *cluster) allocateBandwidth() {
 	c.lagging = slices.DeleteFunc(c.lagging, func(f *follower) bool { return f.removed })
 	var waiting []*follower
 	for _, f := range c.lagging {
-		f.rate = -f.p.turnover
+		f.rate = -f.p.turnover // Without bandwidth, a copy loses what retention deletes.
 		if !f.caughtUp && c.canCopy(f) {
 			f.limits = c.limitsOf(f)
 			for _, l := range f.limits {
@@ -61,17 +61,23 @@ func (c *cluster) allocateBandwidth() {
 				open = append(open, f)
 				continue
 			}
-			f.rate += rate
-			c.byID[f.p.leader].sending.copies += rate
-			c.byID[f.broker].receiving.copies += rate
-			for _, l := range f.limits {
-				l.left = max(0, l.left-rate)
-				l.copies--
-			}
-			c.byID[f.broker].dir(f.p).inflow += max(0, f.rate)
+			c.grantBandwidth(f, rate)
 		}
 		waiting = open
 	}
+}
+
+// grantBandwidth gives a copy its bytes per second, and takes them from each of its limits.
+func (c *cluster) grantBandwidth(f *follower, rate float64) {
+	from, to := c.byID[f.p.leader], c.byID[f.broker]
+	f.rate += rate
+	from.sending.copies += rate
+	to.receiving.copies += rate
+	for _, l := range f.limits {
+		l.left = max(0, l.left-rate)
+		l.copies--
+	}
+	to.dir(f.p).inflow += max(0, f.rate)
 }
 
 // resetLimits resets all limits before they are divided. From each throttle it subtracts the

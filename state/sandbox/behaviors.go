@@ -85,7 +85,8 @@ func (s *Sandbox) disableRequests() {
 	for _, api := range []state.API{state.DescribeLogDirsAPI, state.DescribeQuorumAPI} {
 		withhold(api, c.behaves(LackLogDirs), c.behaves(DenyLogDirs))
 	}
-	withhold(state.AlterLogDirsAPI, c.Snapshot.FixedLogDirs, false)
+	const neverDenied = false
+	withhold(state.AlterLogDirsAPI, c.Snapshot.FixedLogDirs, neverDenied)
 }
 
 var errNoAssignments = refuse(kerr.InvalidRequest, "Manual partition assignment is not supported.")
@@ -99,10 +100,12 @@ func (c *cluster) hostedTopic(t kmsg.CreateTopicsRequestTopic) (kmsg.CreateTopic
 		counts.ReplicationFactor = int16(len(t.ReplicaAssignment[0].Replicas))
 		counts.ReplicaAssignment = nil
 	}
-	switch otherFactor := counts.ReplicationFactor != FixedFactor; {
+	otherFactor := counts.ReplicationFactor != FixedFactor
+	asksForDefault := counts.ReplicationFactor == -1
+	switch {
 	case len(t.ReplicaAssignment) > 0 && c.behaves(RefuseAssignments):
 		return t, errNoAssignments
-	case otherFactor && counts.ReplicationFactor != -1 && c.behaves(RefuseFactor):
+	case otherFactor && !asksForDefault && c.behaves(RefuseFactor):
 		return t, refuse(kerr.PolicyViolation, "Topic replication factor must be %d", FixedFactor)
 	case otherFactor && (c.behaves(RefuseFactor) || c.behaves(ReplaceFactor)):
 		counts.ReplicationFactor = FixedFactor
@@ -194,15 +197,20 @@ const automationInterval = 2 * time.Minute
 // now.
 func (c *cluster) runAutomation(now time.Time) {
 	moves, removes := c.behaves(MoveReplicas), c.behaves(RemoveThrottles)
-	for ; (moves || removes) && !c.nextAutomation.After(now); c.nextAutomation = c.nextAutomation.Add(automationInterval) {
+	if !moves && !removes {
+		return
+	}
+	for !c.nextAutomation.After(now) {
 		c.advance(c.nextAutomation)
 		if moves && len(c.movesInFlight()) == 0 && len(c.names) > 0 {
-			c.moveOneReplica(c.topics[c.names[c.automationRuns%len(c.names)]])
+			name := c.names[c.automationRuns%len(c.names)] // The topics take turns.
+			c.moveOneReplica(c.topics[name])
 		}
 		if removes {
 			c.removeThrottleLists()
 		}
 		c.automationRuns++
+		c.nextAutomation = c.nextAutomation.Add(automationInterval)
 	}
 }
 

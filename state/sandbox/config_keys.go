@@ -242,7 +242,7 @@ func (c *cluster) checkCombination(t *topic, changes map[string]*string) error {
 		}
 		of := t
 		if changed {
-			of = &topic{}
+			of = &topic{} // The override is deleted, so the value is that of a topic without overrides.
 		}
 		effective, _ := c.topicValue(of, key, nil)
 		return effective, true

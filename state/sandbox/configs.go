@@ -86,7 +86,8 @@ func (c *call) topicEntries(t *topic, keys []string) []configEntry {
 	out := make([]configEntry, 0, cmp.Or(len(keys), len(state.TopicConfigs)))
 	for i := range state.TopicConfigs {
 		k := &state.TopicConfigs[i]
-		if (keys != nil && !slices.Contains(keys, k.Name)) || c.lacksConfig(k.Name) {
+		isAsked := keys == nil || slices.Contains(keys, k.Name)
+		if !isAsked || c.lacksConfig(k.Name) {
 			continue
 		}
 		e := entry(k.Name, k.Type, c.topicSettings(t, k.Name, c.broker))
@@ -295,11 +296,11 @@ func altered(change configChange, base string, kind state.ConfigType) (*string, 
 	case kmsg.IncrementalAlterConfigOpSet:
 		return change.Value, nil
 	}
-	switch kind {
-	case "":
+	// The remaining operations, APPEND and SUBTRACT, need a list.
+	if kind == "" {
 		return nil, refuse(kerr.InvalidConfig, "Unknown config name: %s", change.Name)
-	case state.TypeList:
-	default:
+	}
+	if kind != state.TypeList {
 		return nil, refuse(kerr.InvalidConfig, "Can't %s to key %s because its type is not LIST.", change.Op, change.Name)
 	}
 	have := splitList(base)

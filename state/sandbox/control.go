@@ -167,7 +167,8 @@ func (s *Sandbox) ForeignPartitions(topic string, count int32) error {
 	r := kmsg.NewCreatePartitionsRequestTopic()
 	r.Topic = topic
 	r.Count = count
-	return s.foreignCall(c).addPartitions(&r, false)
+	const validateOnly = false
+	return s.foreignCall(c).addPartitions(&r, validateOnly)
 }
 
 // ForeignConfig sets a config of a topic, a broker or all brokers; a nil value
@@ -193,9 +194,10 @@ func (s *Sandbox) ForeignConfig(r state.ConfigResource, key string, value *strin
 			foreign.broker = b
 		}
 	}
+	const validateOnly = false
 	return foreign.alter(&kmsg.IncrementalAlterConfigsRequestResource{
 		ResourceType: kmsg.ConfigResourceType(r.Type), ResourceName: r.Name, Configs: []configChange{x},
-	}, false)
+	}, validateOnly)
 }
 
 // foreignCall returns a call to any live broker.

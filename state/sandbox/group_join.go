@@ -107,11 +107,11 @@ func (m *member) hasProtocols(protocols []kmsg.JoinGroupRequestProtocol) bool {
 // has no member id. It also returns Kafka's error code.
 func (c *call) joiningMember(g *group, req *kmsg.JoinGroupRequest) (*member, int16) {
 	others := slices.DeleteFunc(g.active(), func(m *member) bool { return m.id == req.MemberID })
-	fits := slices.ContainsFunc(req.Protocols, func(p kmsg.JoinGroupRequestProtocol) bool {
+	sharesProtocol := slices.ContainsFunc(req.Protocols, func(p kmsg.JoinGroupRequestProtocol) bool {
 		return !slices.ContainsFunc(others, func(m *member) bool { return m.metadata(p.Name) == nil })
 	})
 	typeDiffers := len(others) > 0 && g.protocolType != req.ProtocolType
-	if !fits || req.ProtocolType == "" || typeDiffers {
+	if !sharesProtocol || req.ProtocolType == "" || typeDiffers {
 		return nil, kerr.InconsistentGroupProtocol.Code
 	}
 	if req.MemberID != "" {
@@ -136,6 +136,7 @@ func (c *call) joiningMember(g *group, req *kmsg.JoinGroupRequest) (*member, int
 		rebalanceTimeout: time.Duration(req.RebalanceTimeoutMillis) * time.Millisecond,
 	}
 	g.members = append(g.members, m)
+	// From version 4 on, a dynamic member first gets its id, and must then join again with it (KIP-394).
 	if req.Version >= 4 && req.InstanceID == nil {
 		m.pending = true
 		return m, kerr.MemberIDRequired.Code
@@ -202,7 +203,11 @@ func heartbeat(c *call, req *kmsg.HeartbeatRequest, resp *kmsg.HeartbeatResponse
 func leaveGroup(c *call, req *kmsg.LeaveGroupRequest, resp *kmsg.LeaveGroupResponse) {
 	g, code := c.coordinatedGroup(req.Group)
 	resp.ErrorCode = code
-	if code == 0 && !g.leave(func(m *member) bool { return m.id == req.MemberID }) {
+	if code != 0 {
+		return
+	}
+	wasMember := g.leave(func(m *member) bool { return m.id == req.MemberID })
+	if !wasMember {
 		resp.ErrorCode = kerr.UnknownMemberID.Code
 	}
 }

@@ -16,7 +16,7 @@ import (
 // updateFollowers makes p.followers match the replicas that are out of sync. Each new follower
 // starts with the given number of bytes.
 func (c *cluster) updateFollowers(p *partition, bytes float64) {
-	kept := p.followers[:0:0]
+	kept := p.followers[:0:0] // Without capacity, appending cannot overwrite the list.
 	for _, f := range p.followers {
 		if slices.Contains(p.replicas, f.broker) && !slices.Contains(p.isr, f.broker) {
 			kept = append(kept, f)
@@ -91,7 +91,8 @@ func (c *cluster) leaveISR(p *partition, id int32) {
 		return
 	}
 	c.saveMetadata(p)
-	p.elr = with(without(p.elr, []int32{id}), id)
+	otherELR := without(p.elr, []int32{id})
+	p.elr = with(otherELR, id)
 	p.isr = without(p.isr, []int32{id})
 	c.clearELR(p)
 	c.updateFollowers(p, float64(p.size))

@@ -56,7 +56,8 @@ func (c *cluster) resetLinks() {
 				b.receiving.clients += p.writeRate()
 			}
 			if b.id == p.leader {
-				b.sending.clients += p.writeRate() * (float64(len(p.isr)-1) + p.readers)
+				followers := float64(len(p.isr) - 1)
+				b.sending.clients += p.writeRate() * (followers + p.readers)
 			}
 		}
 	}
@@ -73,7 +74,8 @@ func (c *cluster) resetLinks() {
 // fetch needs both.
 func (b *broker) linkDelay() time.Duration {
 	load := max(b.sending.clients+b.sending.copies, b.receiving.clients+b.receiving.copies) / b.link
-	queue := float64(fullDelay) * min(load, float64(maxReplicaLag/fullDelay))
+	const maxLoad = float64(maxReplicaLag / fullDelay) // This caps the delay at maxReplicaLag.
+	queue := float64(fullDelay) * min(load, maxLoad)
 	if load < 1 {
 		queue = min(queue, float64(halfFullDelay)*load/(1-load))
 	}

@@ -166,6 +166,7 @@ func (c *cluster) loadInherited(s *state.Snapshot) {
 			switch {
 			case v.Source == state.SourceCluster || v.Source == state.SourceBroker:
 				c.defaults[k.Broker] = v.Value
+			// Another release of Kafka can have another default, which the sandbox shows as a static config.
 			case v.Source == state.SourceStatic || (v.Source == state.SourceDefault && v.Value != k.Default):
 				c.static[k.Broker] = v.Value
 			}
@@ -294,13 +295,13 @@ func (c *cluster) loadFollowers(p *partition, copied map[state.BrokerID]int64) {
 func (c *cluster) loadLog(p *partition, from *state.Partition, id state.BrokerID) {
 	b := c.byID[int32(id)]
 	d := b.dirAt(from.LogDirs.On(id))
-	failed := slices.IndexFunc(b.dirs, func(d *logDir) bool { return d.offline })
-	switch {
-	case d != nil:
-	case failed >= 0 && slices.Contains(from.Offline, id):
-		d = b.dirs[failed]
-	default:
-		d = b.nextDir()
+	if d == nil {
+		failed := slices.IndexFunc(b.dirs, func(d *logDir) bool { return d.offline })
+		if failed >= 0 && slices.Contains(from.Offline, id) {
+			d = b.dirs[failed]
+		} else {
+			d = b.nextDir()
+		}
 	}
 	d.add(p)
 	d.used += float64(p.size - from.LeftToCopy(id))

@@ -152,11 +152,11 @@ func describeTopicPartitions(
 	}
 	for _, name := range slices.Compact(names) {
 		from := 0
-		if at := req.Cursor; at != nil && name <= at.Topic {
-			if name < at.Topic {
-				continue
-			}
-			from = max(0, int(at.Partition))
+		if req.Cursor != nil && name < req.Cursor.Topic {
+			continue
+		}
+		if req.Cursor != nil && name == req.Cursor.Topic {
+			from = max(0, int(req.Cursor.Partition))
 		}
 		out := kmsg.NewDescribeTopicPartitionsResponseTopic()
 		out.Topic = &name
@@ -212,8 +212,9 @@ func describeQuorum(c *call, _ *kmsg.DescribeQuorumRequest, resp *kmsg.DescribeQ
 		voters = []int32{separateController}
 	}
 	member := func(id int32) kmsg.DescribeQuorumResponseTopicPartitionReplicaState {
-		voter := state.Voter{ID: state.BrokerID(id)}
-		if slices.Contains(c.Snapshot.Voters, voter) && c.Snapshot.Broker(voter.ID) == nil {
+		lagging := state.Voter{ID: state.BrokerID(id), CaughtUp: false}
+		isOnlyController := c.Snapshot.Broker(lagging.ID) == nil
+		if isOnlyController && slices.Contains(c.Snapshot.Voters, lagging) {
 			return kmsg.DescribeQuorumResponseTopicPartitionReplicaState{
 				ReplicaID:             id,
 				LastFetchTimestamp:    -1,

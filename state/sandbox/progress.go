@@ -88,7 +88,8 @@ func (c *cluster) nextEvent(to time.Time) time.Time {
 		if f.caughtUp {
 			consider(f.joinAt)
 		} else if net := f.rate - f.p.growth; f.rate > 0 && net > 0 {
-			consider(c.after((float64(f.p.size) + f.p.grown - f.bytes) / net))
+			missing := float64(f.p.size) + f.p.grown - f.bytes
+			consider(c.after(missing / net))
 		}
 	}
 	return next
@@ -121,13 +122,17 @@ func (c *cluster) copyFor(d time.Duration) {
 		if f.removed || f.caughtUp {
 			continue
 		}
-		copied := max(f.skipped-f.bytes, min(f.rate*seconds, float64(f.p.size)-f.bytes))
+		// The rate can be negative. A replica then loses at most the bytes on its disk.
+		onDisk := f.bytes - f.skipped
+		missing := float64(f.p.size) - f.bytes
+		copied := max(-onDisk, min(f.rate*seconds, missing))
 		if copied == 0 && f.bytes < float64(f.p.size) {
 			continue
 		}
 		f.bytes += copied
 		c.useDisk(f.p, f.broker, copied)
-		if f.bytes >= float64(f.p.size)-0.5 && c.canCopy(f) {
+		isComplete := f.bytes >= float64(f.p.size)-0.5 // Half a byte allows for rounding.
+		if isComplete && c.canCopy(f) {
 			c.reserveSkipped(f)
 			f.caughtUp = true
 			f.joinAt = c.now.Add(d + joinDelay)

@@ -169,6 +169,7 @@ func (c *cluster) setAssignment(p *partition, replicas, isr []int32) {
 	c.clearELR(p)
 	c.updateFollowers(p, 0)
 	c.ensureLeader(p)
+	// Removing a replica raises the leader epoch. If the leader has changed, setLeader has done that already.
 	if p.leader == leader && !containsAll(replicas, before) {
 		p.epoch++
 	}

@@ -67,7 +67,8 @@ func (c *call) append(p *partition, records []byte, acks int16) (int64, int16) {
 	if len(records) < batchHeader || records[atMagic] != 2 {
 		return -1, kerr.InvalidRecord.Code
 	}
-	n := int64(int32(binary.BigEndian.Uint32(records[atLastDelta:]))) + 1
+	lastDelta := int32(binary.BigEndian.Uint32(records[atLastDelta:]))
+	n := int64(lastDelta) + 1
 	if n <= 0 {
 		return -1, kerr.InvalidRecord.Code
 	}
@@ -273,7 +274,7 @@ func (l *log) fill(bytes int64) {
 	l.remainder += bytes
 	n := l.remainder / l.bytesPerRecord()
 	l.remainder %= l.bytesPerRecord()
-	if n == 0 && l.end == l.start {
+	if n == 0 && l.end == l.start { // A log with bytes has at least one record.
 		n = 1
 		l.remainder = 0
 	}
@@ -296,12 +297,14 @@ func (l *log) batchIndex(offset int64) int {
 // the original. A batch is a duplicate if the producer's newest batch in the log has the same epoch
 // and sequence number.
 func (l *log) findDuplicate(records []byte) (int64, bool) {
-	if int64(binary.BigEndian.Uint64(records[atProducer:])) < 0 {
+	producerOf := func(data []byte) int64 { return int64(binary.BigEndian.Uint64(data[atProducer:])) }
+	if producerOf(records) < 0 { // The producer is not idempotent.
 		return 0, false
 	}
 	for i := len(l.batches) - 1; i >= 0; i-- {
-		if b := l.batches[i]; string(b.data[atProducer:atProducer+8]) == string(records[atProducer:atProducer+8]) {
-			return b.first, string(b.data[atProducer:atRecords]) == string(records[atProducer:atRecords])
+		if b := l.batches[i]; producerOf(b.data) == producerOf(records) {
+			sameSequence := string(b.data[atProducer:atRecords]) == string(records[atProducer:atRecords])
+			return b.first, sameSequence
 		}
 	}
 	return 0, false
@@ -336,7 +339,9 @@ func (l *log) newestRecord(now time.Time) (offset, recordTime int64) {
 		at, _ := l.offsetAt(int64(timestamp), now)
 		return at < 0
 	}
-	return l.end - 1, int64(max(1, sort.Search(int(time.Now().Add(state.Day).UnixMilli()), isAfterAll)-1))
+	tomorrow := int(time.Now().Add(state.Day).UnixMilli())
+	highest := sort.Search(tomorrow, isAfterAll) - 1
+	return l.end - 1, int64(max(1, highest))
 }
 
 // offsetAt is like log.offsetAt, for the records of one batch from a given offset on. It does not

@@ -112,7 +112,7 @@ func parse(raw []byte) (received, error) {
 func frame(correlation int32, resp kmsg.Response) []byte {
 	out := make([]byte, 8, 512)
 	if resp.IsFlexible() && resp.Key() != kmsg.ApiVersions.Int16() {
-		out = append(out, 0)
+		out = append(out, 0) // The header has no tagged fields.
 	}
 	out = resp.AppendTo(out)
 	binary.BigEndian.PutUint32(out[0:], uint32(len(out)-4))
@@ -127,7 +127,9 @@ func (s *Sandbox) answer(broker int32, host string, raw []byte) ([]byte, bool) {
 		return nil, false
 	}
 	if r.request == nil {
-		return frame(r.correlation, unsupportedVersion()), r.key == kmsg.ApiVersions.Int16()
+		// Only ApiVersions has an answer for an unsupported version. Any other request ends the connection.
+		canAnswer := r.key == kmsg.ApiVersions.Int16()
+		return frame(r.correlation, unsupportedVersion()), canAnswer
 	}
 	fault := s.matchFaults(broker, r)
 	if fault.Delay > 0 && s.clock.Sleep(s.ctx, fault.Delay) != nil {

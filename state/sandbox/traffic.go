@@ -24,7 +24,7 @@ func (c *cluster) withProducers() iter.Seq[*partition] {
 			}
 		}
 		for _, p := range c.growing {
-			if p.leader >= 0 && p.turnover == 0 && !yield(p) {
+			if p.leader >= 0 && p.turnover == 0 && !yield(p) { // One with turnover is also in c.steady.
 				return
 			}
 		}
@@ -91,7 +91,9 @@ func (l *log) simulatedOffsetAt(timestamp int64, now time.Time) (offset, recordT
 			continue
 		}
 		interval := float64(s.to.Sub(s.from)) / float64(s.end-s.first)
-		offset = max(l.start, s.first+int64(math.Ceil(float64(max(0, since.Sub(s.from)))/interval)))
+		elapsed := max(0, since.Sub(s.from))
+		olderRecords := int64(math.Ceil(float64(elapsed) / interval))
+		offset = max(l.start, s.first+olderRecords)
 		if offset < min(s.end, l.end) {
 			return offset, s.from.Add(time.Duration(float64(offset-s.first)*interval) - ahead).UnixMilli()
 		}

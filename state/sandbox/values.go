@@ -173,6 +173,7 @@ func checkQuota(w state.AlterValues) error {
 	}
 	for _, change := range w.Changes {
 		key := state.Quotas.Key(change.Name)
+		// An address can have only the connection rate, and no other entity can have that.
 		if key == nil || isAddress != (key.Name == state.ConnectionRate) {
 			return refuse(kerr.InvalidRequest, "Invalid configuration key %s", change.Name)
 		}

@@ -144,17 +144,19 @@ func (b *Broker) Read(ctx context.Context, req kmsg.Request, timeout time.Durati
 		}
 		resp, err := b.exchangeUnlessSilent(ctx, c, req, timeout)
 		b.release(c, resp, err)
-		switch wasClosed := errors.Is(err, ErrClosed); {
+		wasClosed := errors.Is(err, ErrClosed)
+		wasCutOff := errors.Is(err, errCutOff)
+		switch {
 		case err == nil:
 			b.setRefuses(req, false)
 			return resp, nil
-		case !wasClosed && !errors.Is(err, errCutOff):
+		case !wasClosed && !wasCutOff:
 			return nil, err
 		case wasClosed && b.hasRefused(req):
 			return nil, state.ErrClosedOnRequest
 		case closes < closesToRefuse:
 			b.closeIdle() // If the broker has restarted, the idle connections are broken, too.
-		case wasClosed && req.Key() != kmsg.Metadata.Int16():
+		case wasClosed && req.Key() != kmsg.Metadata.Int16(): // confirmRefusal itself sends Metadata.
 			return nil, b.confirmRefusal(ctx, req, timeout)
 		default:
 			return nil, err
@@ -229,7 +231,8 @@ func (b *Broker) exchange(
 	time.Sleep(time.Until(c.idleSince))
 	c.socket.timeout = timeout
 	resp, err := c.roundTrip(req)
-	if keepOpen() && err == nil {
+	isStillOpen := keepOpen()
+	if isStillOpen && err == nil {
 		return resp, nil
 	}
 	noAnswer := b.noAnswer(explainExchange(ctx, err, timeout))
@@ -400,7 +403,14 @@ func (b *Broker) startConnecting() {
 	}
 	b.connecting = true
 	go func() {
-		for b.connect() && sleep(b.lifetime, time.Second) {
+		// Keep trying while the broker is silent.
+		for {
+			if silent := b.connect(); !silent {
+				return
+			}
+			if !sleep(b.lifetime, time.Second) {
+				return
+			}
 			b.closeIdle()
 		}
 	}()
@@ -420,7 +430,7 @@ func (b *Broker) connect() (silent bool) {
 	b.failure = err
 	tookLong := time.Since(began) >= min(probeAfter, b.dialer.Timeout)
 	b.silent = err != nil && tookLong && !b.lastAnswerAt.After(began)
-	b.connecting = b.silent
+	b.connecting = b.silent // startConnecting tries a silent broker again.
 	if err == nil {
 		b.keep(c, 0)
 	}

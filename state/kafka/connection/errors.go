@@ -89,7 +89,7 @@ func (d *Dialer) explainSASL(ctx context.Context, err error) (state.Cause, error
 	case authFailed && s.Mechanism == OAuthBearer:
 		err = &DeniedError{"it refuses our token (SASL OAUTHBEARER)"}
 	case authFailed && s.Mechanism == AWSMSKIAM:
-		err = &DeniedError{"it refuses the IAM signature for region " + s.Region + "" +
+		err = &DeniedError{"it refuses the IAM signature for region " + s.Region +
 			" (does the policy allow kafka-cluster:Connect?)"}
 	case authFailed && s.Mechanism == GSSAPI:
 		err = &DeniedError{fmt.Sprintf("it refuses the Kerberos ticket of %q: "+

@@ -150,7 +150,9 @@ func (s bearerSession) Next(_ context.Context, challenge []byte) (bool, []byte, 
 	if len(challenge) == 0 {
 		return true, nil, nil
 	}
-	if expiry := time.Unix(int64(claimsOf(s.token).Expires), 0); expiry.Unix() > 0 && expiry.Before(time.Now()) {
+	expiry := time.Unix(int64(claimsOf(s.token).Expires), 0)
+	hasExpiry := expiry.Unix() > 0
+	if hasExpiry && expiry.Before(time.Now()) {
 		return false, nil, &DeniedError{"our token expired at " + expiry.UTC().Format(time.RFC3339) + ": get a new one"}
 	}
 	return false, nil, &DeniedError{fmt.Sprintf("the broker refuses the token: %s", challenge)}

@@ -90,7 +90,7 @@ func (c *krb5Conf) read(path string, depth int) error {
 		name, value = strings.TrimSpace(name), strings.TrimSpace(value)
 		include := includeLine.FindStringSubmatch(line)
 		switch {
-		case line == "" || line == "{":
+		case line == "" || line == "{": // A brace on its own line belongs to the "NAME =" before it.
 		case include != nil:
 			if err := c.include(include[1], include[2], depth+1); err != nil {
 				return err

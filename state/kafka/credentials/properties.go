@@ -171,6 +171,7 @@ func (p *settings) check(supported map[string][]string, exempt func(name string)
 		isValue := func(choice string) bool { return strings.EqualFold(choice, value) }
 		switch {
 		case value == "" || exempt(name):
+			continue
 		case !known:
 			unknown = append(unknown, name)
 		case choices != nil && !slices.ContainsFunc(choices, isValue):

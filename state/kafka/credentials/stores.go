@@ -118,12 +118,8 @@ func decodePKCS12(content []byte, password Password) (store, error) {
 
 func decodeJKS(content []byte, password Password) (store, error) {
 	jks := keystore.New(keystore.WithOrderedAliases(), keystore.WithCaseExactAliases())
-	switch err := jks.Load(bytes.NewReader(content), []byte(password.Text)); {
-	case err == nil:
-	case !strings.Contains(err.Error(), "invalid digest"): // The library has no type for this error.
-		return store{}, errDamaged
-	case password.Text != "": // Without a password, Java does not check the digest either.
-		return store{}, password.decryptionError()
+	if err := loadJKS(jks, content, password); err != nil {
+		return store{}, err
 	}
 	var s store
 	var encoded []keystore.Certificate
@@ -146,6 +142,22 @@ func decodeJKS(content []byte, password Password) (store, error) {
 		s.addCertificate(certificate.Content)
 	}
 	return s, nil
+}
+
+// loadJKS reads the entries of a JKS store into jks. The password only serves to check the store's digest.
+func loadJKS(jks keystore.KeyStore, content []byte, password Password) error {
+	err := jks.Load(bytes.NewReader(content), []byte(password.Text))
+	if err == nil {
+		return nil
+	}
+	isWrongDigest := strings.Contains(err.Error(), "invalid digest") // The library has no type for this error.
+	if !isWrongDigest {
+		return errDamaged
+	}
+	if password.Text == "" {
+		return nil // The entries are loaded. Without a password, Java does not check the digest either.
+	}
+	return password.decryptionError()
 }
 
 // addCertificate adds a certificate to the store. It skips one that Go cannot parse, because common

@@ -74,29 +74,49 @@ func (k Kerberos) clientFromCache(conf *krb5Conf) (*client.Client, error) {
 // format".
 func isCompleteCache(content []byte) bool {
 	r := &cacheReader{content}
+	const version3, version4 = 0x0503, 0x0504
 	var version uint16
-	var header cryptobyte.String
-	keyTypeBytes := 2
-	switch r.ReadUint16(&version); {
-	case version == 0x0503:
-		keyTypeBytes = 4
-	case version != 0x0504 || !r.ReadUint16LengthPrefixed(&header):
+	if !r.ReadUint16(&version) {
 		return false
 	}
-	const timesAndFlagsBytes = 21
-	ok := r.skipPrincipal()
-	for ok && !r.Empty() {
-		hasClient, hasServer := r.skipPrincipal(), r.skipPrincipal()
-		ok = hasClient && hasServer &&
-			r.skipFields(1, keyTypeBytes) && r.Skip(timesAndFlagsBytes) &&
-			r.skipList() && r.skipList() && // addresses and authorization data
-			r.skipFields(2, 0) // tickets
+	keyTypeBytes := 2
+	switch version {
+	case version3:
+		keyTypeBytes = 4
+	case version4:
+		var header cryptobyte.String
+		if !r.ReadUint16LengthPrefixed(&header) {
+			return false
+		}
+	default:
+		return false
 	}
-	return ok
+	if !r.skipPrincipal() { // the owner of the cache
+		return false
+	}
+	for !r.Empty() {
+		if !r.skipCredential(keyTypeBytes) {
+			return false
+		}
+	}
+	return true
 }
 
 // cacheReader skips the parts of a ticket cache. Its methods report whether the part is complete.
 type cacheReader struct{ cryptobyte.String }
+
+// skipCredential skips one entry of the cache, part by part.
+func (r *cacheReader) skipCredential(keyTypeBytes int) bool {
+	const timesAndFlagsBytes = 21
+	hasClient := r.skipPrincipal()
+	hasServer := r.skipPrincipal()
+	return hasClient && hasServer &&
+		r.skipFields(1, keyTypeBytes) && // the session key
+		r.Skip(timesAndFlagsBytes) &&
+		r.skipList() && // addresses
+		r.skipList() && // authorization data
+		r.skipFields(2, 0) // two tickets, without a type
+}
 
 // skipFields skips fields that each have a type of typeBytes, a length and data.
 func (r *cacheReader) skipFields(count uint32, typeBytes int) bool {
