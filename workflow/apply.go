@@ -134,7 +134,8 @@ func (r *applyRun) confirmNewPlan(ctx context.Context, planned Planned) error {
 	if err := r.useNewPlan(planned, merge.Notes{}); err != nil {
 		return err
 	}
-	if err := r.checkCheckout(ctx, !r.request.AutoApprove); err != nil {
+	isConfirmed := !r.request.AutoApprove
+	if err := r.checkCheckout(ctx, isConfirmed); err != nil {
 		return err
 	}
 	if err := r.checkUnattendedLosses(ctx, planned.Snapshot); err != nil {
@@ -182,13 +183,15 @@ func (r *applyRun) useSavedPlan(ctx context.Context) (err error) {
 // plan must not choose the policies that check it.
 func (r *applyRun) checkDirOfPlan() error {
 	in := r.ws.Invocation
-	if in.Options.Connect.SpecifiesCluster() || files.HasConfiguration(in.Options.Dir) || in.Options.Dir != "." {
+	namesDir := in.Options.Dir != "."
+	if in.Options.Connect.SpecifiesCluster() || files.HasConfiguration(in.Options.Dir) || namesDir {
 		return nil
 	}
 	in.Options.Dir = "DIR"
 	if dir := r.Plan.Config.Dir; dir != "" && files.HasConfiguration(dir) {
 		in.Options.Dir = dir
-		if len(config.Load(dir, config.Options{Offline: true, Blocks: []string{"cluster"}}).Clusters) > 1 {
+		loaded := config.Load(dir, config.Options{Offline: true, Blocks: []string{"cluster"}})
+		if len(loaded.Clusters) > 1 {
 			in.Options.Config.Cluster = r.Plan.Cluster.Name
 		}
 	}

@@ -30,14 +30,16 @@ func (r *applyRun) approve(ctx context.Context, p *plans.Plan, live *state.Snaps
 	} else if r.request.PlanFile == "" {
 		// This process has just made the plan from the configuration. But a job may have applied a merge
 		// while this process waited for confirmation or for the lock.
-		return r.checkCheckout(ctx, false)
+		const isConfirmed = false // Nobody has seen such a merge.
+		return r.checkCheckout(ctx, isConfirmed)
 	}
 	err := cmp.Or(r.ws.checkLabel("plan", p.Cluster.Name), r.checkPlan(), r.checkDeclarationErrors(), r.checkDeclared())
 	if err != nil {
 		return err
 	}
 	if !r.request.Resume {
-		if err := r.checkCheckout(ctx, !r.request.AutoApprove); err != nil {
+		isConfirmed := !r.request.AutoApprove
+		if err := r.checkCheckout(ctx, isConfirmed); err != nil {
 			return err
 		}
 	}
@@ -103,7 +105,9 @@ func (r *applyRun) checkUnattendedLosses(ctx context.Context, live *state.Snapsh
 // no such flag, so this is the digest that a reviewer has seen.
 func (r *applyRun) digestAsDeclared() string {
 	p := *r.Plan
-	p.Apply.Throttle = *cmp.Or(r.ws.declaredThrottle, &p.Apply.Throttle)
+	if declared := r.ws.declaredThrottle; declared != nil {
+		p.Apply.Throttle = *declared
+	}
 	return plans.Digest(&p)
 }
 

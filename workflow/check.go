@@ -45,7 +45,7 @@ func (ws *workspace) checkLive(ctx context.Context, o check.Options, wait time.D
 		return nil, err
 	}
 	o.Config = ws.declarations()
-	traffic, err := ws.trafficMeter(false)
+	traffic, err := ws.trafficMeter(measureOnRequest)
 	if err != nil {
 		return nil, err
 	}
@@ -55,10 +55,12 @@ func (ws *workspace) checkLive(ctx context.Context, o check.Options, wait time.D
 	announced := ""
 	for {
 		began := time.Now()
-		r, err := c.next(ctx, !began.Before(deadline))
+		isLast := !began.Before(deadline)
+		r, err := c.next(ctx, isLast)
 		passed := err == nil && r.OK
 		obstacle, isTemporary := checkObstacle(r, err)
 		passedTwice := passed && passedBefore
+		// A quick check never decides the result, so a full one follows it even after the deadline.
 		canWait := isTemporary && (c.wasQuick || time.Now().Before(deadline))
 		if passedTwice || !canWait {
 			if err == nil && slices.ContainsFunc(r.Reasons, func(f check.Finding) bool { return f.Remedies != nil }) {

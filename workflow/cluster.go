@@ -31,7 +31,7 @@ type Cluster struct {
 func Open(ctx context.Context, o Options, kinds ...string) (*Cluster, error) {
 	ws := newWorkspace(o)
 	ws.needOnly(kinds...)
-	traffic, err := ws.trafficMeter(true)
+	traffic, err := ws.trafficMeter(measureByDefault)
 	if err != nil {
 		return nil, err
 	}

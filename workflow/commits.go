@@ -156,6 +156,7 @@ func (m *mergeRun) chooseCursor(
 	case c.Dir == h.Dir:
 		return name, c, nil
 	}
+	// The label's cursor has another directory. It belongs to this configuration only if that has moved here.
 	if moved, err := h.HasMoved(ctx, c.Commit, c.Dir); moved || err != nil {
 		return name, c, err
 	}

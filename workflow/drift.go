@@ -23,7 +23,7 @@ func Drift(ctx context.Context, o Options) (r *drift.Report, compared bool) {
 	declared := ws.Loaded.Desired
 	if seen.snapshot != nil {
 		d := drift.Comparable(declared, seen.snapshot)
-		if d != declared {
+		if isRelaxed := d != declared; isRelaxed {
 			p = seen.plan(ctx, d, plans.Scope{})
 		}
 		attributeErrors(ctx, seen, d, p)
@@ -67,8 +67,9 @@ func openChanges(ctx context.Context, ws *workspace, seen observation, scope pla
 	if err != nil {
 		open = merge.AsRecorded(cursor, snap)
 	}
-	return slices.DeleteFunc(open, func(key merge.Open) bool {
-		isInTeam := func(a plans.Address) bool { return strings.HasSuffix(string(a), "."+string(key.Address)) }
-		return !scope.Has(key.Address) && !slices.ContainsFunc(scope.Addresses, isInTeam)
+	return slices.DeleteFunc(open, func(change merge.Open) bool {
+		// The address of a change has no team, but the scope can have the same address within a team.
+		isSameInTeam := func(a plans.Address) bool { return strings.HasSuffix(string(a), "."+string(change.Address)) }
+		return !scope.Has(change.Address) && !slices.ContainsFunc(scope.Addresses, isSameInTeam)
 	}), err
 }

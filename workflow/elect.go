@@ -5,6 +5,7 @@ import (
 	"strconv"
 
 	"ballast/config/diag"
+	"ballast/internal/lists"
 	"ballast/internal/phrase"
 	"ballast/internal/wildcard"
 	"ballast/planner/findings"
@@ -14,12 +15,14 @@ import (
 // ChooseTopics returns the set of topics that match the globs of `ballast elect -topic`. Without globs, it
 // chooses all topics. A glob that matches no topic is an error.
 func ChooseTopics(snap *state.Snapshot, globs []string) (map[string]bool, error) {
-	chosen := map[string]bool{}
 	names := make([]string, len(snap.Topics))
 	for i, t := range snap.Topics {
 		names[i] = t.Name
-		chosen[t.Name] = len(globs) == 0
 	}
+	if len(globs) == 0 {
+		return lists.Set(names), nil
+	}
+	chosen := map[string]bool{}
 	for _, glob := range globs {
 		found := false
 		for _, name := range names {

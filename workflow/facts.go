@@ -19,16 +19,21 @@ type factReader struct {
 	traffic *trafficMeter
 	// hasOffsets means that the snapshot came with the offsets of all topics and groups.
 	hasOffsets bool
-	// asked has the facts that were asked for, by topic.
-	asked map[string]diag.Facts
+	// askedRates and askedGroups have the topics for which that fact was asked for.
+	askedRates, askedGroups map[string]bool
 }
 
 // newFactReader returns the reader for a snapshot that was just read.
 func (ws *workspace) newFactReader(t *trafficMeter, snap *state.Snapshot) *factReader {
-	r := &factReader{client: ws.Client, asked: map[string]diag.Facts{}}
-	r.hasOffsets = snap.TrafficPeriod > 0 && ws.Options.Sandbox == ""
-	// A rehearsal has a simulated clock, and takes its rates from the snapshot file.
-	if ws.Options.Traffic == "" && ws.Options.Sandbox == "" && snap.TrafficPeriod == 0 {
+	r := &factReader{client: ws.Client, askedRates: map[string]bool{}, askedGroups: map[string]bool{}}
+	if ws.Options.Sandbox != "" {
+		// A rehearsal has a simulated clock, so it measures nothing. It takes its rates from the snapshot file.
+		return r
+	}
+	isMeasured := snap.TrafficPeriod > 0
+	r.hasOffsets = isMeasured // Measuring the traffic reads the offsets, too.
+	userChoseTraffic := ws.Options.Traffic != ""
+	if !isMeasured && !userChoseTraffic {
 		r.traffic = t
 	}
 	return r
@@ -37,18 +42,11 @@ func (ws *workspace) newFactReader(t *trafficMeter, snap *state.Snapshot) *factR
 // add reads the needed facts that were not asked for yet, and reports whether there were any. Failed reads go into
 // snap.Unread. The caller must check whether ctx has ended, which is the only error of these reads.
 func (r *factReader) add(ctx context.Context, snap *state.Snapshot, needs findings.Needs) (hasRead bool) {
-	if needs.All()&diag.ACLs != 0 && snap.Access == nil {
+	if includes(needs.All(), diag.ACLs) && snap.Access == nil {
 		_ = r.client.AddAccess(ctx, snap)
 		hasRead = true
 	}
-	facts := needs.All() & (diag.Groups | diag.Traffic)
-	if r.traffic == nil {
-		facts &= diag.Groups
-	}
-	lacksFacts := func(t state.Topic) bool {
-		needed := needs.Of(t.Name) & facts
-		return needed&^r.asked[t.Name] != 0
-	}
+	lacksFacts := func(t state.Topic) bool { return r.lacks(t.Name, needs.Of(t.Name)) }
 	part := &state.Snapshot{
 		Brokers:       snap.Brokers,
 		TakenAt:       snap.TakenAt,
@@ -59,14 +57,29 @@ func (r *factReader) add(ctx context.Context, snap *state.Snapshot, needs findin
 	if len(part.Topics) == 0 {
 		return hasRead
 	}
-	r.read(ctx, part, facts&diag.Groups != 0)
-	for i := range part.Topics {
-		r.asked[part.Topics[i].Name] |= facts | diag.Traffic
+	withGroups := includes(needs.All(), diag.Groups)
+	r.read(ctx, part, withGroups)
+	for _, t := range part.Topics {
+		r.askedRates[t.Name] = true // Each read includes the rates, if the reader may measure them.
+		if withGroups {
+			r.askedGroups[t.Name] = true
+		}
 	}
 	snap.CopyTraffic(part)
 	snap.Unread = part.Unread
 	return true
 }
+
+// lacks reports whether a topic needs a fact that the reader can read, and has not asked for yet.
+func (r *factReader) lacks(topic string, needed diag.Facts) bool {
+	canMeasure := r.traffic != nil
+	lacksRates := includes(needed, diag.Traffic) && canMeasure && !r.askedRates[topic]
+	lacksGroups := includes(needed, diag.Groups) && !r.askedGroups[topic]
+	return lacksRates || lacksGroups
+}
+
+// includes reports whether a set of facts has the given one.
+func includes(set, fact diag.Facts) bool { return set&fact != 0 }
 
 // read adds the offsets and rates of all topics to a snapshot, and optionally their groups.
 func (r *factReader) read(ctx context.Context, snap *state.Snapshot, withGroups bool) {

@@ -57,7 +57,8 @@ func Import(ctx context.Context, from Options, o importer.Options, written func(
 		if whyHosted, err = ws.whyHosted(ctx, snap); err != nil {
 			return nil, err
 		}
-		o.NewCluster = ws.newClusterBlock(snap.ClusterID, whyHosted != "")
+		isHosted := whyHosted != ""
+		o.NewCluster = ws.newClusterBlock(snap.ClusterID, isHosted)
 		o.LocalJournal = !ws.canKeepJournal(ctx, o.NewCluster)
 		inputs.Cluster = o.NewCluster.Name
 	} else if !o.Update {
@@ -171,10 +172,7 @@ func (ws *workspace) loadForImport(update bool) (isNew bool, err error) {
 		return false, diag.Fail("Unknown cluster "+strconv.Quote(name), "%sTo add this cluster, pass its address: %s",
 			phrase.DidYouMeanAs("%q", name, labels), ws.Suggest("import", "-bootstrap", "HOST:PORT"))
 	case len(labels) == 0 && exists:
-		// Load without the label from -cluster. No block has that label yet, so loading would fail.
-		ws.Options.Config.Cluster = ""
-		err := ws.loadValid()
-		ws.Options.Config.Cluster = name
+		err := ws.loadValidWithoutLabel()
 		switch {
 		case err != nil:
 			return false, err
@@ -193,6 +191,16 @@ func (ws *workspace) loadForImport(update bool) (isNew bool, err error) {
 	ws.setLoaded(config.Empty())
 	ws.Loaded.Desired.Cluster.Name, ws.Loaded.Desired.Clusters = name, labels
 	return true, nil
+}
+
+// loadValidWithoutLabel is loadValid for files without a cluster block. It ignores the label from -cluster: no block
+// has that label yet, so loading would fail.
+func (ws *workspace) loadValidWithoutLabel() error {
+	label := ws.Options.Config.Cluster
+	ws.Options.Config.Cluster = ""
+	err := ws.loadValid()
+	ws.Options.Config.Cluster = label
+	return err
 }
 
 // declaresSomething reports whether a configuration declares topics, principals, brokers or other objects of a
@@ -230,16 +238,7 @@ func (ws *workspace) readLiveForImport(ctx context.Context, isNew bool) (*state.
 	if err := ws.dial(ctx); err != nil {
 		return nil, err
 	}
-	snap, err := ws.Client.Snapshot(ctx)
-	if err == nil {
-		err = controllerError(snap.Unread...)
-	}
-	if err == nil {
-		err = ws.Client.AddAccess(ctx, snap)
-	}
-	if err == nil {
-		err = ws.Client.AddValues(ctx, snap, state.ValueKinds)
-	}
+	snap, err := ws.readWithAccessAndValues(ctx)
 	if err != nil {
 		return nil, ReadError(ctx, err)
 	}
@@ -257,6 +256,22 @@ func (ws *workspace) readLiveForImport(ctx context.Context, isNew bool) (*state.
 			"\nIf an apply is running, check min_insync_replicas in the result.")
 	}
 	return temporary.WithoutHolds(snap, recorded.SortedSettings()), nil
+}
+
+// readWithAccessAndValues reads the cluster with its ACLs and all kinds of plain values. It fails if the cluster has
+// no controller.
+func (ws *workspace) readWithAccessAndValues(ctx context.Context) (*state.Snapshot, error) {
+	snap, err := ws.Client.Snapshot(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if err := controllerError(snap.Unread...); err != nil {
+		return nil, err
+	}
+	if err := ws.Client.AddAccess(ctx, snap); err != nil {
+		return nil, err
+	}
+	return snap, ws.Client.AddValues(ctx, snap, state.ValueKinds)
 }
 
 // newClusterBlock returns the cluster block for the imported cluster, with the connection settings of the
@@ -344,7 +359,7 @@ func (ws *workspace) noVisibleTopicError(ctx context.Context) error {
 	}
 	advice := "Kafka hides the topics on which it lacks Describe. " +
 		"Nothing was written. To import all, grant it these rights:"
-	for _, on := range []string{state.Wildcard, ""} {
+	for _, on := range []string{state.Wildcard, ""} { // All topics, and the cluster.
 		for _, operation := range []state.Operation{state.OpDescribe, state.OpDescribeConfigs} {
 			advice += "\n  " + state.Right{Operation: operation, Topic: on}.GrantCommand(principal)
 		}
@@ -373,13 +388,15 @@ func (ws *workspace) checkImportedID(snap *state.Snapshot) error {
 // errors.
 func (ws *workspace) checkImportResult(r importer.Result, snap *state.Snapshot, o importer.Options) error {
 	isEmpty := r.Topics+r.Principals == 0 && len(snap.Topics) == 0
+	// For an empty cluster, `ballast init` is the better start, unless -cluster asks for a block with that label.
 	onlyConnects := isEmpty && o.NewCluster != nil && ws.Options.Config.Cluster == ""
+	isWorthWriting := len(r.Files) > 0 && !onlyConnects
 	switch {
 	case diag.HasErrors(r.Diagnostics):
 		first := r.Diagnostics[slices.IndexFunc(r.Diagnostics, diag.IsError)]
 		return diag.Fail("The configuration would have errors", "The first is: %s. %s\n"+
 			"No file was changed. Edit the blocks by hand, or select other topics with -topic.", first.Summary, first.Detail)
-	case o.Update || (len(r.Files) > 0 && !onlyConnects):
+	case o.Update || isWorthWriting:
 		return nil
 	case len(snap.Topics) == 0 && o.NewCluster != nil:
 		return diag.Fail("The cluster has no topics yet", "To start a configuration for it, run: %s", ws.Suggest("init"))

@@ -73,7 +73,8 @@ func (ws *workspace) readForInit(ctx context.Context) (*config.Cluster, *state.S
 	}
 	whyHosted, err := ws.whyHosted(ctx, live)
 	ws.warnOfHosted(whyHosted)
-	return ws.newClusterBlock(live.ClusterID, whyHosted != ""), live, err
+	isHosted := whyHosted != ""
+	return ws.newClusterBlock(live.ClusterID, isHosted), live, err
 }
 
 // checkStarterFits refuses a first file that would repeat the blocks of other files in the directory.

@@ -55,7 +55,8 @@ func (ws *workspace) openJournal(ctx context.Context, p *plans.Plan) error {
 		ws.setJournal(log)
 	}
 	d := ws.Loaded.Desired
-	ws.topicLog.PlaceTopic(leavingBrokers(d, p), siteOf(d, p), d.Cluster.Hosted || (p != nil && p.Hosted()))
+	isHosted := d.Cluster.Hosted || (p != nil && p.Hosted())
+	ws.topicLog.PlaceTopic(leavingBrokers(d, p), siteOf(d, p), isHosted)
 	return nil
 }
 
@@ -99,7 +100,8 @@ func (ws *workspace) declaredMinISR() journal.DeclaredMinISR {
 			return state.ConfigValue{}, false
 		}
 		value, isSet := t.Config[state.MinISRConfig]
-		if isSet || topicconfig.IsForeignKey(state.MinISRConfig, t.IgnoreConfig) {
+		isIgnored := topicconfig.IsForeignKey(state.MinISRConfig, t.IgnoreConfig)
+		if isSet || isIgnored { // An ignored config has no declared value, not even the inherited one.
 			return state.ConfigValue{Value: value, Source: state.SourceTopic}, isSet
 		}
 		if inheritance == nil {
@@ -178,13 +180,16 @@ func (ws *workspace) adviseOnJournal(ctx context.Context, err error) error {
 func (ws *workspace) downJournalBrokers(ctx context.Context) (down []state.BrokerID, isLost bool) {
 	ctx, cancel := context.WithTimeout(ctx, 3*time.Second)
 	defer cancel()
-	snap, err := ws.Client.Metadata(ctx, []string{ws.Loaded.Desired.Journal.Topic, "__consumer_offsets"})
+	journalTopic := ws.Loaded.Desired.Journal.Topic
+	snap, err := ws.Client.Metadata(ctx, []string{journalTopic, offsetsTopic})
 	if err != nil {
 		return nil, false
 	}
 	for tp, p := range snap.Partitions {
 		missing := state.Without(p.Replicas, snap.LiveBrokers())
-		isLost = isLost || (tp.Topic == ws.Loaded.Desired.Journal.Topic && len(missing) == len(p.Replicas))
+		if tp.Topic == journalTopic && len(missing) == len(p.Replicas) {
+			isLost = true
+		}
 		down = state.Union(down, missing...)
 	}
 	slices.Sort(down)

@@ -169,8 +169,11 @@ func (m *mergeRun) metadataIfIdle(ctx context.Context, base merge.Versions) *sta
 	if m.cursor.Stale || slices.ContainsFunc(m.cursor.Open, journal.OpenChange.IsPending) {
 		return nil
 	}
-	// A run with -since lists all drift.
-	if m.options.Since != "" || merge.HasChanges(base, m.history.Latest, &state.Snapshot{}) {
+	if m.options.Since != "" {
+		return nil // A run with -since lists all drift.
+	}
+	// Most changes show without the cluster. Only those of the rules for undeclared topics need its topics' names.
+	if merge.HasChanges(base, m.history.Latest, &state.Snapshot{}) {
 		return nil
 	}
 	meta, err := m.ws.Client.Metadata(ctx, nil)
@@ -236,7 +239,8 @@ func (m *mergeRun) decide(ctx context.Context, base merge.Versions, seen observa
 	}
 	drift := driftPlan(m.ws.Loaded, seen.snapshot)
 	p.Outside = merge.Outside(p, drift)
-	m.Notes.AddDrift(p, drift, m.options.Since != "")
+	listsAllDrift := m.options.Since != ""
+	m.Notes.AddDrift(p, drift, listsAllDrift)
 	return p, nil
 }
 

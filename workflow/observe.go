@@ -90,7 +90,7 @@ func (ws *workspace) openForPlan(ctx context.Context) error {
 
 // observe reads the snapshot file, or else the cluster and its journal. The configuration must be loaded.
 func observe(ctx context.Context, ws *workspace, options planner.Options, extra extraReads) (observation, error) {
-	traffic, err := ws.trafficMeter(false)
+	traffic, err := ws.trafficMeter(measureOnRequest)
 	if err != nil {
 		return observation{}, diag.WithCode("traffic_invalid", err)
 	}
@@ -133,27 +133,12 @@ func (seen *observation) readLive(ctx context.Context, ws *workspace, t *traffic
 	if err := ws.openForPlan(ctx); err != nil {
 		return err
 	}
-	d := ws.Loaded.Desired
 	snap, err := ws.readCluster(ctx, t, seen.options)
-	if err == nil {
-		err = controllerError(snap.Unread...)
-	}
-	if err == nil {
-		err = ws.Client.CheckTopics(ctx, snap, declaredNames(d))
-	}
-	if err == nil && (extra.acls || d.HasPrincipals()) {
-		err = ws.Client.AddAccess(ctx, snap)
-	}
-	if err == nil {
-		needed := lists.Set(slices.Concat(extra.values, d.ValueKinds()))
-		kinds := lists.Filter(state.ValueKinds, func(kind *state.ValueKind) bool { return needed[kind] })
-		err = ws.Client.AddValues(ctx, snap, kinds)
-	}
 	if err != nil {
 		return ReadError(ctx, err)
 	}
-	if len(leavingBrokers(d, nil)) > 0 {
-		ws.Client.AddVoters(ctx, snap)
+	if err := ws.addNeededParts(ctx, snap, extra); err != nil {
+		return ReadError(ctx, err)
 	}
 	recorded, err := ws.Journal.Latest(ctx)
 	if ctx.Err() != nil {
@@ -181,6 +166,32 @@ func (seen *observation) readLive(ctx context.Context, ws *workspace, t *traffic
 	seen.options.InheritedCopies = recorded.InheritedCopies(snap)
 	seen.options.OursInLogDir = recorded.HasLogDirMove
 	seen.snapshot = temporary.WithoutHolds(snap, recorded.SortedSettings())
+	return nil
+}
+
+// addNeededParts adds the parts that the configuration or the command needs to a snapshot of the live cluster. It fails
+// if the cluster has no controller.
+func (ws *workspace) addNeededParts(ctx context.Context, snap *state.Snapshot, extra extraReads) error {
+	d := ws.Loaded.Desired
+	if err := controllerError(snap.Unread...); err != nil {
+		return err
+	}
+	if err := ws.Client.CheckTopics(ctx, snap, declaredNames(d)); err != nil {
+		return err
+	}
+	if extra.acls || d.HasPrincipals() {
+		if err := ws.Client.AddAccess(ctx, snap); err != nil {
+			return err
+		}
+	}
+	needed := lists.Set(slices.Concat(extra.values, d.ValueKinds()))
+	kinds := lists.Filter(state.ValueKinds, func(kind *state.ValueKind) bool { return needed[kind] })
+	if err := ws.Client.AddValues(ctx, snap, kinds); err != nil {
+		return err
+	}
+	if len(leavingBrokers(d, nil)) > 0 {
+		ws.Client.AddVoters(ctx, snap)
+	}
 	return nil
 }
 

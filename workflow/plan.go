@@ -107,18 +107,24 @@ func (seen observation) plan(ctx context.Context, d *config.Desired, scope plans
 	options := seen.options
 	options.Scope = scope
 	p := planner.Make(d, seen.snapshot, options)
-	if seen.facts != nil && seen.facts.add(ctx, seen.snapshot, findings.NeedsOf(d, seen.snapshot, p)) {
-		if ctx.Err() != nil {
-			return unreadablePlan(options, diag.Interrupted())
+	if seen.facts != nil {
+		hasRead := seen.facts.add(ctx, seen.snapshot, findings.NeedsOf(d, seen.snapshot, p))
+		if hasRead {
+			if ctx.Err() != nil {
+				return unreadablePlan(options, diag.Interrupted())
+			}
+			p = planner.Make(d, seen.snapshot, options)
 		}
-		p = planner.Make(d, seen.snapshot, options)
 	}
 	refused, noAnswer := seen.refusalsOf(ctx, p)
 	// Some hosted clusters set topic configs that cannot be removed. Once the snapshot lists them, the plan
 	// keeps them.
-	if len(refused) > 0 && seen.client.AddFixedOverrides(ctx, seen.snapshot) {
-		p = planner.Make(d, seen.snapshot, options)
-		refused, noAnswer = seen.refusalsOf(ctx, p)
+	if len(refused) > 0 {
+		hasFixedOverrides := seen.client.AddFixedOverrides(ctx, seen.snapshot)
+		if hasFixedOverrides {
+			p = planner.Make(d, seen.snapshot, options)
+			refused, noAnswer = seen.refusalsOf(ctx, p)
+		}
 	}
 	var valuesUnanswered error
 	options.RefusedValues, valuesUnanswered = seen.valueRefusalsOf(ctx, p)

@@ -49,7 +49,8 @@ func (seen observation) refusalsOf(ctx context.Context, p *plans.Plan) (_ map[st
 	}
 	reasons := map[string]error{}
 	for topic, err := range refusals {
-		advice, remedies := refusalAdvice(p.ChangeOf(topic), withoutBrokers[topic] == nil)
+		onlyBrokersRefused := withoutBrokers[topic] == nil
+		advice, remedies := refusalAdvice(p.ChangeOf(topic), onlyBrokersRefused)
 		if errors.Is(err, kerr.TopicAlreadyExists) {
 			advice, remedies = existsUnseen, nil
 		}
@@ -133,7 +134,8 @@ func mustWait(snap *state.Snapshot, change *plans.Change) bool {
 		return b == nil || !b.Alive || b.Cordoned
 	}
 	return slices.ContainsFunc(newReplicaLists(change), func(list []state.BrokerID) bool {
-		return slices.ContainsFunc(list, isClosed) || (first != nil && len(list) != len(first.Replicas))
+		hasOtherFactor := first != nil && len(list) != len(first.Replicas)
+		return slices.ContainsFunc(list, isClosed) || hasOtherFactor
 	})
 }
 

@@ -41,7 +41,8 @@ func (r *applyRun) startRehearsal() error {
 	if file == "" {
 		return nil
 	}
-	if !(speed >= 0 && speed <= MaxSpeed) {
+	isInRange := speed >= 0 && speed <= MaxSpeed // This is false for NaN.
+	if !isInRange {
 		return diag.Fail("Invalid -speed",
 			"Use a number from 0 to %d. 1 is real time; without -speed it runs as fast as possible.", MaxSpeed)
 	}

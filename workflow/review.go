@@ -116,7 +116,7 @@ func (r *review) planWith(ctx context.Context, seen *observation, isBehind bool)
 	if isBehind {
 		seen.snapshot = r.request.CatchUp(asObserved)
 	}
-	if seen.snapshot == observed {
+	if seen.snapshot == observed { // There was nothing to catch up with.
 		return r.request.Review(asSeen)
 	}
 	// The brokers cannot validate requests that build on changes which they do not have yet.
@@ -303,11 +303,20 @@ func (r *review) readBase(ctx context.Context, lastApplied []state.AppliedCommit
 		return err
 	default:
 		r.request.Target = first
-		if len(merge.SharedErrors(first.Loaded)) > 0 || (first.IsEmpty() && len(lastApplied) > 0) {
-			first = nil
+		if !canBeBase(first, lastApplied) {
+			first = nil // ReadBase takes the last applied commit instead.
 		}
 	}
 	r.request.LastApplied, r.request.Read = lastApplied, readerOf(ctx, r.history)
 	r.request.Base, err = merge.ReadBase(first, lastApplied, r.request.Read)
 	return err
+}
+
+// canBeBase reports whether a review can compare the head with a version. A version without the configuration is a
+// base only for a new configuration, of which no commit was applied.
+func canBeBase(v *merge.Version, lastApplied []state.AppliedCommit) bool {
+	if len(merge.SharedErrors(v.Loaded)) > 0 {
+		return false
+	}
+	return !v.IsEmpty() || len(lastApplied) == 0
 }

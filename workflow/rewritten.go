@@ -21,7 +21,9 @@ func (m *mergeRun) continueInOtherHistory(ctx context.Context, c journal.Cursor,
 	isOtherRepository := c.FirstCommit != "" && h.CheckAncestor(ctx, c.FirstCommit) != nil
 	isInPlace := !isOtherRepository && c.Dir == h.Dir
 	if m.options.Since != "" {
-		if moved, hasSameFiles, err := m.moveCursor(ctx, c); err != nil || hasSameFiles || isInPlace {
+		// In another repository or directory, only a commit with the same files shows that the cursor belongs here.
+		moved, hasSameFiles, err := m.moveCursor(ctx, c)
+		if err != nil || hasSameFiles || isInPlace {
 			return moved, err
 		}
 	}
@@ -37,9 +39,12 @@ func (m *mergeRun) continueInOtherHistory(ctx context.Context, c journal.Cursor,
 	// Do not suggest the commit with the same files if the head has a later applied commit. In that case, the
 	// files are the same only because of a revert that the head lacks. Continuing from there would apply the
 	// reverted change again.
-	same, left := byTree[c.Trees[c.Commit]], m.lastCommitLeft(ctx, c)
+	same := byTree[c.Trees[c.Commit]]
+	left := m.lastCommitLeft(ctx, c)
+	isOldJob := left == h.Head
+	canContinueFromSame := same != "" && !isOldJob && !h.Precedes(ctx, same, left)
 	switch {
-	case same != "" && left != h.Head && !h.Precedes(ctx, same, left):
+	case canContinueFromSame:
 		return c, stop("After a force push or a move to this repository, " +
 			"continue from the commit that has the same files:\n  " + m.suggestSince(same))
 	case isOtherRepository:

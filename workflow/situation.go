@@ -27,7 +27,8 @@ func (in Invocation) Complete(r diag.Remedy) diag.Remedy {
 			r = ws.declarations().FitRemedy(r)
 		}
 		r = ws.pastObstacles(ws.fitToUnfinishedPlan(r))
-		if at := slices.Index(r.Command, phrase.AnyBootstrap); at >= 0 && ws.Client != nil && ws.Options.Sandbox == "" {
+		isLive := ws.Client != nil && ws.Options.Sandbox == ""
+		if at := slices.Index(r.Command, phrase.AnyBootstrap); at >= 0 && isLive {
 			r.Command = slices.Clone(r.Command)
 			r.Command[at] = strings.Join(ws.Client.Bootstrap(), ",")
 		}
@@ -126,14 +127,16 @@ func (ws *workspace) isInUnfinishedPlan(brokers []string) bool {
 // dead brokers would block it again.
 func (ws *workspace) fitToUnfinishedPlan(r diag.Remedy) diag.Remedy {
 	isResume := slices.Equal(r.Command, phrase.ResumeCommand)
-	if !isResume && (!r.Continues || len(r.Command.Targets()) == 0) {
+	continuesTargets := r.Continues && len(r.Command.Targets()) > 0
+	if !isResume && !continuesTargets {
 		return r
 	}
 	p, d := ws.lastUnfinishedPlan(), ws.declarations()
 	if p == nil || len(d.Files) == 0 {
 		return r
 	}
-	if dead := deadBrokersInTheWay(d, p); isResume && len(dead) > 0 {
+	dead := deadBrokersInTheWay(d, p)
+	if isResume && len(dead) > 0 {
 		return diag.Remedy{
 			Purpose: "First rebuild the replicas of dead brokers",
 			Command: phrase.ApplyBrokersCommand(dead...),
@@ -166,6 +169,7 @@ func isWithdrawn(d *config.Desired, p *plans.Plan) bool {
 			b := d.DeclaredBroker(id)
 			asksForOtherWork := b.NoLeaders || b.Leads || b.Undrain || len(b.LogDirs) > 0
 			isEmptied := b.Drain || b.Dead
+			// Unless its block explains the work in another way, the plan's work for a broker is to empty it.
 			needsEmptying := !asksForOtherWork || slices.Contains(p.Drains(), address)
 			if needsEmptying && !isEmptied {
 				return true

@@ -52,7 +52,8 @@ func attributeErrors(ctx context.Context, seen observation, d *config.Desired, p
 		return
 	}
 	s := &teamFilter{seen: seen, desired: d, objections: errorsOf}
-	if s.separate(ctx, p) != nil {
+	rest := s.separate(ctx, p) // This collects the teams' errors in s.errors.
+	if rest != nil {
 		warnings := slices.DeleteFunc(p.Diagnostics, diag.IsError)
 		p.Diagnostics = slices.Concat(s.errors, warnings)
 	}
@@ -78,7 +79,8 @@ type teamFilter struct {
 func (s *teamFilter) separate(ctx context.Context, p *plans.Plan) *plans.Plan {
 	for errs := s.objections(p); len(errs) > 0; errs = s.objections(p) {
 		blamed := lists.Filter(errs, func(d diag.Diagnostic) bool { return s.isIncluded(s.teamOf(d)) })
-		if len(blamed) == 0 && len(s.objections(s.planOnly(ctx, nil))) == 0 {
+		// If no error names a team, try the teams one by one. That proves nothing if even an empty plan fails.
+		if len(blamed) == 0 && s.acceptsEmptyPlan(ctx) {
 			blamed = s.errorsAlone(ctx, s.workByTeam(p))
 		}
 		if len(blamed) == 0 {
@@ -96,6 +98,12 @@ func (s *teamFilter) separate(ctx context.Context, p *plans.Plan) *plans.Plan {
 		return nil
 	}
 	return p
+}
+
+// acceptsEmptyPlan reports whether a plan without any changes could be applied.
+func (s *teamFilter) acceptsEmptyPlan(ctx context.Context) bool {
+	empty := s.planOnly(ctx, nil)
+	return len(s.objections(empty)) == 0
 }
 
 func (s *teamFilter) teamOf(d diag.Diagnostic) string {

@@ -56,12 +56,21 @@ type trafficMeter struct {
 	samples *state.Samples
 }
 
+// These are the arguments of workspace.trafficMeter.
+const (
+	measureByDefault = true
+	measureOnRequest = false
+)
+
 // trafficMeter returns the meter that Options.Traffic asks for. Without that option, it takes the mean
 // of the last day if byDefault is set, and otherwise measures nothing.
 func (ws *workspace) trafficMeter(byDefault bool) (*trafficMeter, error) {
 	text := ws.Options.Traffic
 	t := &trafficMeter{reporter: ws.Options.Reporter, sampleInterval: ws.Options.SampleInterval}
-	t.isOn = text != NoTraffic && (text != "" || byDefault)
+	t.isOn = text != NoTraffic
+	if text == "" {
+		t.isOn = byDefault
+	}
 	if text == "" || text == NoTraffic {
 		return t, nil
 	}
@@ -104,7 +113,8 @@ func (t *trafficMeter) addLastDay(ctx context.Context, client *kafka.Client, sna
 		snap.CopyTraffic(t.earlier)
 		return nil
 	}
-	err := t.measureLastDay(ctx, client, snap, true)
+	const withGroups = true
+	err := t.measureLastDay(ctx, client, snap, withGroups)
 	// Incomplete rates are not cached, so that the next reading tries again.
 	if err == nil && !snap.IsUnread(state.TrafficParts...) {
 		t.earlier = snap
@@ -151,7 +161,8 @@ func (t *trafficMeter) sample(
 		if err := (apply.WallClock{}).Sleep(ctx, time.Until(due)); err != nil {
 			break
 		}
-		if isWritten := samples.Add(client.ReadLogs(ctx, snap, queries)); !isWritten {
+		isWritten := samples.Add(client.ReadLogs(ctx, snap, queries))
+		if !isWritten {
 			break
 		}
 	}

@@ -95,7 +95,10 @@ func (v *Validation) checkTeamIsDeclared() {
 // teams/NAME. For any other directory, it returns dir and "".
 func topFolderOf(dir string) (top, team string) {
 	folder, err := filepath.Abs(dir)
-	if info, missing := os.Stat(dir); err != nil || missing != nil || !info.IsDir() {
+	if err != nil {
+		return dir, ""
+	}
+	if info, err := os.Stat(dir); err != nil || !info.IsDir() {
 		return dir, ""
 	}
 	// Walk up from dir. In each round, top is the relative path of the directory two levels above the folder team.

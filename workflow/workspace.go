@@ -148,7 +148,7 @@ func (ws *workspace) readWithUsers(ctx context.Context) (*state.Snapshot, error)
 		return ws.takeSnapshot(ctx)
 	}
 	// This call only refuses -traffic, which cannot be used with a snapshot file.
-	if _, err := ws.trafficMeter(false); err != nil {
+	if _, err := ws.trafficMeter(measureOnRequest); err != nil {
 		return nil, err
 	}
 	return ws.readState(ctx)
@@ -156,7 +156,7 @@ func (ws *workspace) readWithUsers(ctx context.Context) (*state.Snapshot, error)
 
 // takeSnapshot connects, and reads the cluster with its ACLs, its offsets and its traffic.
 func (ws *workspace) takeSnapshot(ctx context.Context) (*state.Snapshot, error) {
-	traffic, err := ws.trafficMeter(true)
+	traffic, err := ws.trafficMeter(measureByDefault)
 	if err != nil {
 		return nil, err
 	}
@@ -165,25 +165,37 @@ func (ws *workspace) takeSnapshot(ctx context.Context) (*state.Snapshot, error) 
 	}
 	traffic.isWanted = ws.wantsTopic
 	snap, err := traffic.read(ctx, ws.Client)
-	if err == nil && !traffic.isOn {
-		err = ws.Client.AddOffsets(ctx, snap)
-	}
-	if err == nil {
-		err = ws.Client.AddMembers(ctx, snap)
-	}
-	if err == nil {
-		err = ws.Client.AddAccess(ctx, snap)
-	}
-	if err == nil && !snap.LacksController() {
-		err = ws.Client.AddValues(ctx, snap, state.ValueKinds)
-		ws.Client.AddFixedOverrides(ctx, snap)
-	}
 	if err != nil {
+		return nil, ReadError(ctx, err)
+	}
+	if !traffic.isOn { // Otherwise the meter has read the offsets.
+		if err := ws.Client.AddOffsets(ctx, snap); err != nil {
+			return nil, ReadError(ctx, err)
+		}
+	}
+	if err := ws.addUsersAndValues(ctx, snap); err != nil {
 		return nil, ReadError(ctx, err)
 	}
 	ws.Client.AddVoters(ctx, snap)
 	snap.ClusterName = ws.Loaded.Desired.Cluster.Name
 	return ws.Loaded.Desired.Cluster.EffectiveSnapshot(snap), nil
+}
+
+// addUsersAndValues adds the members of groups and the ACLs to a snapshot. If the cluster has a controller, it also
+// adds the plain values and the fixed overrides.
+func (ws *workspace) addUsersAndValues(ctx context.Context, snap *state.Snapshot) error {
+	if err := ws.Client.AddMembers(ctx, snap); err != nil {
+		return err
+	}
+	if err := ws.Client.AddAccess(ctx, snap); err != nil {
+		return err
+	}
+	if snap.LacksController() {
+		return nil
+	}
+	err := ws.Client.AddValues(ctx, snap, state.ValueKinds)
+	ws.Client.AddFixedOverrides(ctx, snap)
+	return err
 }
 
 // describeCluster names the connected cluster for a confirmation prompt: `cluster "prod" (id "4L6g")`.

@@ -70,7 +70,8 @@ func (o Output) Check(file string) error {
 	name := o.flag + " " + strconv.Quote(file)
 	ext := strings.ToLower(filepath.Ext(file))
 	info, err := os.Stat(file)
-	switch exists := err == nil; {
+	exists := err == nil
+	switch {
 	case file == "-":
 		return diag.Fail(o.flag+" needs a file name", "Use a file name, or %s for standard output.", StandardOutput)
 	case ext == ".hcl" || ext == ".hclvars":
@@ -122,7 +123,8 @@ func (o Output) Write(stdout io.Writer, file string, encode func(io.Writer) erro
 }
 
 func (o Output) cannotWrite(file string, err error) error {
-	if dir := filepath.Dir(file); errors.Is(err, fs.ErrNotExist) {
+	if errors.Is(err, fs.ErrNotExist) {
+		dir := filepath.Dir(file)
 		return diag.Fail("The "+o.flag+" directory "+strconv.Quote(dir)+" does not exist",
 			"Nothing was written. Create it with: mkdir -p %s", phrase.ShellWord(dir))
 	}

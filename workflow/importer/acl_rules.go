@@ -46,7 +46,9 @@ func rulesOf(acls []state.ACL) []aclRule {
 		entries := [3][]string{hosts: {acl.Host}, operations: {string(acl.Operation)}, resources: {resource}}
 		rules = append(rules, aclRule{deny: acl.Deny, pattern: pattern, lists: entries})
 	}
-	return joinRules(joinRules(joinRules(rules, hosts), operations), resources)
+	rules = joinRules(rules, hosts)
+	rules = joinRules(rules, operations)
+	return joinRules(rules, resources)
 }
 
 func (r aclRule) blockType() string {
@@ -135,7 +137,7 @@ func (e edit) applyRules(text string, block *hclsyntax.Block) (edited string, ob
 	rules := rulesOf(e.rules)
 	for _, inner := range slices.Backward(block.Body.Blocks) {
 		if e.path == addedRules {
-			break
+			break // The existing blocks stay as they are.
 		}
 		for _, a := range inner.Body.Attributes {
 			if !isLiteral(a.Expr) {

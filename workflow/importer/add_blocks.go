@@ -54,7 +54,8 @@ func (im *importer) sharedFile() string {
 func (im *importer) topicBlocks() (added []newBlock) {
 	d := im.desired()
 	topics, skipped := im.undeclaredTopics()
-	expected := without(lists.SortedUnique(lists.Map(skipped, func(s Skipped) string { return s.Glob })), "")
+	globs := lists.Map(skipped, func(s Skipped) string { return s.Glob })
+	expected := without(lists.SortedUnique(globs), "")
 	switch {
 	case len(expected) == 0:
 	case d.Unmanaged.Source.File == "":
@@ -81,16 +82,18 @@ func (im *importer) warnOfLateTeams() {
 	teams, files := map[string]bool{}, map[string]bool{}
 	for _, t := range d.Topics {
 		team := d.TeamOf(t.Name)
-		isOfTeam := func(file string) bool { return strings.HasPrefix(file, folderOf(team)) && !im.created[file] }
-		if team != "" && !isOfTeam(t.Source.File) && !im.created[t.Source.File] && !slices.ContainsFunc(d.Files, isOfTeam) {
+		isOldTeamFile := func(file string) bool { return strings.HasPrefix(file, folderOf(team)) && !im.created[file] }
+		wasImportedToTop := team != "" && !isOldTeamFile(t.Source.File) && !im.created[t.Source.File]
+		if wasImportedToTop && !slices.ContainsFunc(d.Files, isOldTeamFile) {
 			teams[team], files[t.Source.File] = true, true
 		}
 	}
 	if len(teams) == 0 {
 		return
 	}
+	isOfLateTeam := func(acl state.ACL) bool { return teams[d.GranteeOf(acl).Team] }
 	for _, p := range d.Principals {
-		if p.Folder == "" && slices.ContainsFunc(p.ACLs, func(acl state.ACL) bool { return teams[d.GranteeOf(acl).Team] }) {
+		if p.Folder == "" && slices.ContainsFunc(p.ACLs, isOfLateTeam) {
 			files[p.Source.File] = true
 		}
 	}

@@ -51,19 +51,21 @@ func (im *importer) addCluster(c config.Cluster) {
 	existing := im.loaded.Clusters
 	added := []newBlock{clusterBlock(c, im.snapshot)}
 	if len(existing) == 0 {
-		im.loaded = im.load("", true)
+		im.loaded = im.load("", allowContradictions)
 		if im.desired().Journal.Source.File == "" && !im.options.LocalJournal {
 			added = append(added, journalBlock())
 		}
 	} else {
-		im.loaded = im.load(existing[0], true)
+		im.loaded = im.load(existing[0], allowContradictions)
 	}
 	if im.loaded.Desired == nil {
 		return // The files have errors, which Import reports.
 	}
 	edited := map[*block]string{}
 	for _, b := range im.blocks() {
-		mustStay := b.Type == "balance" || (schema.NeedsClusters(b.Type) && len(existing) == 1)
+		// With several clusters, the blocks that need the attribute have it already.
+		nowNeedsClusters := schema.NeedsClusters(b.Type) && len(existing) == 1
+		mustStay := b.Type == "balance" || nowNeedsClusters
 		if len(existing) > 0 && mustStay && b.Body.Attributes["clusters"] == nil {
 			edited[b] = im.editedText(b, []edit{{path: "clusters", value: stringList(existing)}})
 		}
@@ -127,7 +129,8 @@ func (im *importer) excludeBlocks() {
 		if has(unknownFit) {
 			leaves = im.isAddingCluster()
 		}
-		if b := im.blockAt(instances[0].at); leaves {
+		b := im.blockAt(instances[0].at)
+		if leaves {
 			edits[b] = im.exclusionEdits(b)
 		}
 	}

@@ -46,7 +46,8 @@ func (t tally) mostCommon() (value cty.Value, count int) {
 	byText := lists.GroupBy(t.votes, hclfile.ValueText)
 	value = t.current
 	for _, same := range byText {
-		if len(same) > count || (len(same) == count && same[0].RawEquals(t.current)) {
+		winsTie := len(same) == count && same[0].RawEquals(t.current)
+		if len(same) > count || winsTie {
 			value, count = same[0], len(same)
 		}
 	}
@@ -57,7 +58,8 @@ func (t tally) mostCommon() (value cty.Value, count int) {
 // and false.
 func (t tally) usual(path string) (value cty.Value, isDecided bool) {
 	value, count := t.mostCommon()
-	needed := max(2, len(t.votes)/2+1)
+	majority := len(t.votes)/2 + 1
+	needed := max(2, majority) // A single topic does not set a default.
 	if slices.Contains(usualPaths, path) {
 		needed = min(needed, minPlurality)
 	}
@@ -123,14 +125,17 @@ func (im *importer) usualValues(edits map[string][]edit) map[string]cty.Value {
 	d := im.desired()
 	added, _ := im.undeclaredTopics()
 	values, isDecided := map[string]cty.Value{}, map[string]bool{}
-	for _, path := range lists.SortedUnique(slices.AppendSeq(slices.Clone(usualPaths), maps.Keys(d.Defaults.Lines))) {
+	paths := slices.AppendSeq(slices.Clone(usualPaths), maps.Keys(d.Defaults.Lines))
+	for _, path := range lists.SortedUnique(paths) {
 		values[path], isDecided[path] = im.tallyOf(path, edits, added).usual(path)
 	}
 	// The defaults must work for new topics in this cluster, even if it has too few topics for a vote.
 	intOf := func(path string) int { return topicconfig.IntValue(hclfile.ValueText(values[path])) }
 	brokers := len(im.snapshot.Brokers)
 	// A default replication factor of 1 is rarely meant for a larger cluster that is added later.
-	needsFactor := d.Defaults.Source.File == "" || (im.isAddingCluster() && d.Defaults.ReplicationFactor == 1)
+	inheritsFactorOne := im.isAddingCluster() && d.Defaults.ReplicationFactor == 1
+	lacksDefaults := d.Defaults.Source.File == ""
+	needsFactor := lacksDefaults || inheritsFactorOne
 	if needsFactor && !isDecided["replication_factor"] {
 		factor, minISR := config.StarterReplication(d.Cluster, brokers)
 		values["replication_factor"] = number(factor)
@@ -144,7 +149,7 @@ func (im *importer) usualValues(edits map[string][]edit) map[string]cty.Value {
 		values["replication_factor"], _ = im.tallyOf("replication_factor", edits, added).mostCommon()
 		values["replication_factor"] = number(min(brokers, intOf("replication_factor")))
 	}
-	isFirst := d.Defaults.Source.File == "" || im.isAddingCluster()
+	isFirst := lacksDefaults || im.isAddingCluster() // No defaults were chosen for this cluster yet.
 	factor := intOf("replication_factor")
 	choosesFactor := isFirst || isTooHigh
 	if choosesFactor && factor > 0 && intOf(minISRPath) > factor {
@@ -229,7 +234,9 @@ func hasTopicsOrDefaults(d *config.Desired) bool {
 // fewer brokers then needs one line for its replication factor, instead of one per topic.
 func (im *importer) editDefaults(byTopic map[string][]edit) {
 	d := im.desired()
-	isPartial := im.options.Update || (!im.isAddingCluster() && (im.options.Topics != nil || im.team != nil))
+	// The defaults of a cluster that was declared before change only if the import covers all of its topics.
+	selectsSome := im.options.Topics != nil || im.team != nil
+	isPartial := im.options.Update || (selectsSome && !im.isAddingCluster())
 	if d.Defaults.Source.File == "" || !im.hasOtherClusters() || isPartial {
 		return
 	}
@@ -314,7 +321,8 @@ func isValuePath(path string) bool {
 // of others.
 func isPlainTopic(text string) bool {
 	b := parseBlock(text)
-	for _, values := range append(slices.Collect(maps.Values(hclfile.Overrides(b))), hclfile.StatedValues(b)) {
+	ofOnBlocks := slices.Collect(maps.Values(hclfile.Overrides(b)))
+	for _, values := range append(ofOnBlocks, hclfile.StatedValues(b)) {
 		for path, e := range values {
 			if !isLiteral(e) || slices.Contains([]string{"name", "for_each", "config", "ignore_config"}, path) {
 				return false

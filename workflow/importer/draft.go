@@ -79,6 +79,12 @@ func newDraft(dir string, inputs config.Options) *draft {
 	return d
 }
 
+// These are the values of the argument ignoreContradictions of draft.load.
+const (
+	allowContradictions  = true
+	reportContradictions = false
+)
+
 // load evaluates the draft for a cluster.
 func (d *draft) load(cluster string, ignoreContradictions bool) *config.Loaded {
 	if len(d.inputs.Edited) == 0 && !files.HasConfiguration(d.dir) {
@@ -92,7 +98,7 @@ func (d *draft) load(cluster string, ignoreContradictions bool) *config.Loaded {
 // reload evaluates the draft after a change. It ignores contradictions, because they are normal between two
 // steps. For instance, a topic can have its live replication factor but not yet its live min ISR.
 func (d *draft) reload() {
-	d.loaded = d.load(d.inputs.Cluster, true)
+	d.loaded = d.load(d.inputs.Cluster, allowContradictions)
 	d.parsed = map[string][]*block{}
 }
 
@@ -114,7 +120,7 @@ func (d *draft) otherClusters() (others []*config.Desired, invalid *config.Loade
 		return nil, nil
 	}
 	for _, name := range without(d.loaded.Clusters, d.inputs.Cluster) {
-		l := d.load(name, false)
+		l := d.load(name, reportContradictions)
 		if diag.HasErrors(l.Diagnostics) {
 			return nil, l
 		}
@@ -182,14 +188,15 @@ func (d *draft) editIfValid(edits map[*block][]edit) {
 	trial.inputs.Edited, trial.changed = maps.Clone(d.inputs.Edited), map[string]map[string]bool{}
 	trial.warnings = diag.Set{}
 	trial.edit(edits)
-	if !slices.ContainsFunc(trial.load(d.inputs.Cluster, false).Diagnostics, diag.IsGeneralError) {
+	if !slices.ContainsFunc(trial.load(d.inputs.Cluster, reportContradictions).Diagnostics, diag.IsGeneralError) {
 		d.edit(edits)
 	}
 }
 
 // hasGeneralErrorIn reports whether a block has an error that is not about one topic.
 func (d *draft) hasGeneralErrorIn(b *block) bool {
-	return slices.ContainsFunc(d.load(d.inputs.Cluster, false).Diagnostics, func(found diag.Diagnostic) bool {
+	loaded := d.load(d.inputs.Cluster, reportContradictions)
+	return slices.ContainsFunc(loaded.Diagnostics, func(found diag.Diagnostic) bool {
 		return diag.IsGeneralError(found) && d.blockAt(diag.Source{File: found.File, Line: found.Line}) == b
 	})
 }
@@ -207,6 +214,7 @@ func (d *draft) editedText(b *block, edits []edit) string {
 			continue
 		}
 		at := e.at
+		// Point at the obstacle, unless the edit already points at a line inside the block.
 		if a := b.Body.Attributes[obstacle.Name]; a != nil && (d.blockAt(at) != b || at == b.source()) {
 			at = diag.Source{File: b.file(), Line: a.SrcRange.Start.Line}
 		}

@@ -85,13 +85,22 @@ func (e edit) applyTo(text string) (edited string, obstacle *hclsyntax.Attribute
 		e.path = name
 		return e.applyWithin(text, block, group)
 	}
-	key, isConfig := strings.CutPrefix(e.path, "config.")
+	if key, isConfig := strings.CutPrefix(e.path, "config."); isConfig {
+		return e.setConfig(text, block, key)
+	}
+	return e.setAttribute(text, block, e.path)
+}
+
+// setConfig carries out the edit of a config for applyTo. The min ISR of a topic goes into the attribute
+// min_insync_replicas, unless the map of configs already has it.
+func (e edit) setConfig(
+	text string, block *hclsyntax.Block, key string,
+) (edited string, obstacle *hclsyntax.Attribute) {
+	attributes := block.Body.Attributes
 	isMinISR := key == state.MinISRConfig && !e.isPlainValue
 	configs := attributes["config"]
 	entry := hclfile.ValueText(cty.StringVal(key)) + " = " + hclfile.ValueText(e.value)
 	switch {
-	case !isConfig:
-		return e.setAttribute(text, block, e.path)
 	case isMinISR && (configs == nil || attributes["min_insync_replicas"] != nil):
 		return e.setAttribute(text, block, "min_insync_replicas")
 	case configs == nil:
@@ -132,7 +141,9 @@ func (e edit) isPossibleIn(text string) bool {
 func (e edit) applyToOverride(text string, block *hclsyntax.Block) (edited string, obstacle *hclsyntax.Attribute) {
 	cluster := e.on
 	e.on, e.inherited = "", false
-	if unchanged, _ := e.applyTo(text); unchanged == text {
+	withOuterEdited, _ := e.applyTo(text)
+	equalsOuterValue := withOuterEdited == text
+	if equalsOuterValue {
 		removal := e
 		removal.value = null
 		if shorter, obstacle := removal.applyWithin(text, block, "on", cluster); obstacle == nil && len(shorter) < len(text) {
@@ -278,11 +289,14 @@ func editList(text string, list *hclsyntax.TupleConsExpr, wanted []cty.Value) st
 		if at := slices.IndexFunc(wanted, value.RawEquals); at >= 0 {
 			wanted = slices.Concat(wanted[:at], wanted[at+1:])
 			edited += own + before + comma() + after
-		} else if rest := commentsIn(own) + before + after; endsLine(edited) {
-			edited += strings.TrimPrefix(strings.TrimLeft(rest, " \t\r"), "\n")
-		} else {
-			edited += rest
+			continue
 		}
+		// The element is removed, and the comments around it stay.
+		rest := commentsIn(own) + before + after
+		if endsLine(edited) { // Leave no empty line.
+			rest = strings.TrimPrefix(strings.TrimLeft(rest, " \t\r"), "\n")
+		}
+		edited += rest
 	}
 	for len(wanted) > 0 {
 		added := hclfile.ValueText(wanted[0])

@@ -119,14 +119,16 @@ func Import(dir string, inputs config.Options, s *state.Snapshot, o Options) (Re
 	im.declaredBefore = lists.Set(lists.Map(im.desired().Values, entityOf))
 	if !o.Update {
 		_, im.skipped = im.undeclaredTopics()
-		if im.addDefaults(others) {
+		hasNewDefaults := im.addDefaults(others)
+		if hasNewDefaults {
 			others, _ = im.otherClusters()
 		}
 		im.shareBlocksOf(others)
 	}
 	im.defaultsBefore = im.desired().Defaults
 	for range maxChanges {
-		if !im.runSteps(others) {
+		changed := im.runSteps(others)
+		if !changed {
 			break
 		}
 	}
@@ -198,7 +200,7 @@ func (im *importer) selects(topic string) bool {
 // argument is what the files declared for the other clusters before the import. It is an error if
 // that has changed.
 func (im *importer) result(before []*config.Desired) (Result, error) {
-	loaded := im.load(im.inputs.Cluster, false)
+	loaded := im.load(im.inputs.Cluster, reportContradictions)
 	others, invalid := im.otherClusters()
 	if diag.HasErrors(loaded.Diagnostics) || invalid != nil {
 		return errorResult(loaded, invalid), nil

@@ -46,7 +46,7 @@ func managedGrantees(d *config.Desired, s *state.Snapshot) map[config.Grantee]bo
 // up, so a block fits if the cluster has all of its ACLs. The cluster can have more.
 func (im *importer) principalDeclarations(d *config.Desired) (all []declaration) {
 	s := im.snapshot
-	isLive, isNeeded := lists.Set(s.ACLs()), lists.Set(config.WithoutImplied(s.ACLs(), s.ACLs()))
+	isLive, isNeeded := lists.Set(s.ACLs()), lists.Set(withoutRedundant(s.ACLs()))
 	hasNoAuthorizer := s.Access != nil && s.Access.Unreadable == "" && !s.Access.Authorizer
 	for _, p := range d.Principals {
 		found := declaration{at: p.Source}
@@ -64,6 +64,9 @@ func (im *importer) principalDeclarations(d *config.Desired) (all []declaration)
 	}
 	return all
 }
+
+// withoutRedundant returns the ACLs that no other ACL of the list implies.
+func withoutRedundant(acls []state.ACL) []state.ACL { return config.WithoutImplied(acls, acls) }
 
 // principalBlocks returns new blocks for the live ACLs that no block manages yet. It also covers the ACLs that
 // a plan would revoke because a block that other clusters share lacks them. It warns of the ACLs that it does
@@ -90,7 +93,7 @@ func (im *importer) principalBlocks() (added []newBlock) {
 		case im.options.Update && !im.managedBefore[g]: // An update adopts no further principals.
 		case !config.CanDeclare(acl):
 			inexpressible = append(inexpressible, line)
-		case managed[g]:
+		case managed[g]: // A block manages the ACL already.
 		case slices.Contains(own, acl.Principal):
 			ofBallast = append(ofBallast, line)
 		default:
@@ -107,7 +110,7 @@ func (im *importer) principalBlocks() (added []newBlock) {
 		}
 	}
 	for _, g := range slices.SortedFunc(maps.Keys(blocks), config.Grantee.Compare) {
-		write := func(body *hclwrite.Body) { writeACLs(body, config.WithoutImplied(blocks[g], blocks[g])) }
+		write := func(body *hclwrite.Body) { writeACLs(body, withoutRedundant(blocks[g])) }
 		added = append(added, im.ownBlock(folderOf(g.Team)+"principals.hcl", "principal", g.Principal, nil, write))
 	}
 	im.listACLs(inexpressible, "with an unknown operation or resource, or a name that HCL would change")

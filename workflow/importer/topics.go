@@ -59,7 +59,8 @@ func (im *importer) topicDescriber() func(*state.Topic) *importedTopic {
 			t.replicationFactor = s.HostedFactor(live)
 			t.readConfig(overrides, cmp.Or(t.replicationFactor, math.MaxInt))
 		} else {
-			t.readConfig(overrides, t.readReplicas(live, racks))
+			fewestReplicas := t.readReplicas(live, racks)
+			t.readConfig(overrides, fewestReplicas)
 		}
 		return t
 	}

@@ -45,6 +45,7 @@ func (im *importer) turnOffPlacement() {
 				if e.value.IsNull() {
 					losingRules = append(losingRules, want)
 				}
+				// If the topics of a block need different edits, a value wins over a null.
 				if earlier, exists := byBlock[want.Source][e.path]; !exists || earlier.value.IsNull() {
 					byBlock[want.Source][e.path] = e
 				}
@@ -87,7 +88,7 @@ const (
 
 // placementConflicts returns the topics that a plan would move or refuse because of their own rules.
 func (im *importer) placementConflicts() map[string]conflict {
-	loaded := im.load(im.inputs.Cluster, false)
+	loaded := im.load(im.inputs.Cluster, reportContradictions)
 	if loaded.Desired == nil {
 		return nil
 	}

@@ -129,18 +129,19 @@ func (im *importer) topicEdits(want *config.Topic, live *importedTopic) []edit {
 		declared, isDeclared := want.Config[key]
 		value, isSet := live.config[key]
 		switch {
-		case wildcard.MatchAny(live.ignored, key):
+		case wildcard.MatchAny(live.ignored, key): // The live value cannot be declared.
 		case topicconfig.IsVendorKey(key):
 			if !im.options.Update && live.overrides[key] != declared {
 				add("config."+key, null)
 			}
-		case !isDeclared && wildcard.MatchAny(want.IgnoreConfig, key):
+		case !isDeclared && wildcard.MatchAny(want.IgnoreConfig, key): // The block leaves this config alone.
 		case !isSet:
 			add("config."+key, null)
 		case !isDeclared || !topicconfig.SameValue(key, declared, value):
 			add("config."+key, configLiteral(key, value))
 		}
 	}
+	// These are the configs that cannot be declared, but that the block still manages.
 	managed := lists.Filter(live.ignored, func(glob string) bool {
 		isDeclared := func(key string) bool { return wildcard.Match(glob, key) }
 		matchesDeclaredKey := slices.ContainsFunc(slices.Collect(maps.Keys(want.Config)), isDeclared)

@@ -31,7 +31,8 @@ func (im *importer) valueEdits(b *config.ValueBlock) (edits []edit) {
 	for i := range kind.Keys {
 		key := &kind.Keys[i]
 		declared, value := plans.ValueIn(b.Values, key.Name), plans.ValueIn(live, key.Name)
-		if config.SameValue(key, declared, value) || (declared == nil && !kind.Removes(key.Name)) {
+		isUnmanaged := declared == nil && !kind.Removes(key.Name)
+		if config.SameValue(key, declared, value) || isUnmanaged {
 			continue
 		}
 		e := edit{subject: b.Words(), path: key.Name, value: null, at: b.At(key.Name), isPlainValue: true}
@@ -112,9 +113,9 @@ func (im *importer) valueBlocks() (added []newBlock) {
 			live, _ := s.ValuesOf(e)
 			isInvalid := func(key string) bool { return !config.CanDeclareValue(e, key, live[key]) }
 			switch {
-			case d.ValueBlock(e) != nil:
-			case d.AbsentPrincipal(e.Principal()) != nil:
-			case im.options.Update && !im.declaredBefore[e]:
+			case d.ValueBlock(e) != nil: // The entity has a block already.
+			case d.AbsentPrincipal(e.Principal()) != nil: // Its principal is declared absent.
+			case im.options.Update && !im.declaredBefore[e]: // An update adopts no further entities.
 			case slices.ContainsFunc(slices.Collect(maps.Keys(live)), isInvalid):
 				im.warn(diag.Source{}, "Not imported: "+e.Words(), "No block can have its name or its values.")
 			default:

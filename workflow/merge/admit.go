@@ -197,7 +197,7 @@ func (a *admission) admitAll(units []*unit) *plans.Plan {
 	a.admit(lists.Filter(a.refused, deservesRetry))
 	for _, u := range a.refused {
 		if u.reason == "" {
-			continue
+			continue // The second try has admitted it.
 		}
 		for _, c := range u.changes {
 			c.wait(u.reason)
@@ -211,7 +211,8 @@ func (a *admission) admitAll(units []*unit) *plans.Plan {
 // them if that fails.
 func (a *admission) admit(candidates []*unit) {
 	outOfTries := slices.DeleteFunc(slices.Clone(candidates), a.hasTriesLeft)
-	a.refuse(outOfTries, map[plans.Address]string{"": "too many other changes have errors"})
+	const wholePlan plans.Address = ""
+	a.refuse(outOfTries, map[plans.Address]string{wholePlan: "too many other changes have errors"})
 	candidates = lists.Filter(candidates, a.hasTriesLeft)
 	if len(candidates) == 0 {
 		return
@@ -280,7 +281,7 @@ func (a *admission) split(candidates []*unit, errs map[plans.Address]string) {
 	// The error names no candidate, as with a policy about the whole plan.
 	case len(failing) == 0:
 		a.admitByTeam(candidates)
-	case len(first) == 0:
+	case len(first) == 0: // The error names no candidate, and they all belong to one team.
 		a.admit(unaffected[:len(unaffected)/2])
 		a.admit(unaffected[len(unaffected)/2:])
 	default:
@@ -303,7 +304,8 @@ func teamsOf(units []*unit) (teams []string) {
 // refuse leaves units out of the plan. The reason for each is the error at its address or, if there is
 // none, another error of the plan.
 func (a *admission) refuse(units []*unit, errs map[plans.Address]string) {
-	other := errs[slices.Min(slices.Collect(maps.Keys(errs)))]
+	firstAddress := slices.Min(slices.Collect(maps.Keys(errs)))
+	other := errs[firstAddress]
 	for _, u := range units {
 		u.reason = cmp.Or(errs[u.address], other)
 	}

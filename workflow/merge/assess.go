@@ -78,7 +78,8 @@ func (m *Merge) Assess(options planner.Options) (open []Open, err error) {
 // reasonToWaitForJob says why a change that could be written now is still open, given the journal's record of it.
 func reasonToWaitForJob(last journal.OpenChange) string {
 	isNew := last.Since == ""
-	if isNew || last.Refused || (last.Started && !last.Partial) {
+	wasInLastPlan := last.Started && !last.Partial // Its reason then says why that run has not finished it.
+	if isNew || last.Refused || wasInLastPlan {
 		return last.Reason
 	}
 	return "the next job applies it"

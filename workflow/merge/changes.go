@@ -152,6 +152,7 @@ func HasChanges(base Versions, head *Version, live *state.Snapshot) bool {
 // applied, so c takes over the values that it expected.
 func (c *change) continueFrom(earlier journal.OpenChange) {
 	c.Opened = earlier.Opened
+	// The copies of the earlier change belong to c only if c keeps its target.
 	c.Copying = earlier.Copying && c.before.own == c.target.own
 	// Some partitions already have the earlier target, which is the old value of c. So c expects that
 	// value as well.

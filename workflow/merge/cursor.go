@@ -19,7 +19,8 @@ const maxEarlier = 10
 func (m *Merge) nextCursor(head *declarations) journal.Cursor {
 	c := withoutOpen(m.Cursor)
 	if c.Commit != m.Head.Commit && c.Commit != "" {
-		c.Earlier = slices.Concat([]string{c.Commit}, c.Earlier[:min(len(c.Earlier), maxEarlier-1)])
+		kept := c.Earlier[:min(len(c.Earlier), maxEarlier-1)]
+		c.Earlier = slices.Concat([]string{c.Commit}, kept)
 	}
 	c.Commit, c.Dir = m.Head.Commit, m.Head.Dir
 	c.Cluster = head.Cluster.Name

@@ -85,29 +85,34 @@ func (m *Merge) Decide(makePlan Planner) (*Decision, error) {
 
 // planChanges sets the verdict of each change, and returns the plan for those that can be written. If the
 // plan has errors, no single change causes them.
-func planChanges(changes []*change, base, head *declarations, live *state.Snapshot, makePlan Planner) (p *plans.Plan) {
+func planChanges(changes []*change, base, head *declarations, live *state.Snapshot, makePlan Planner) *plans.Plan {
 	judge(changes, head, live)
 	closeWithoutOldValue(changes, live)
 	refuseUnexpectedLosses(changes, base, head, live)
 	refuseHarmfulAdoptions(changes, head, live)
 	deferUnreadable(changes, head)
 	deferUnreadableLosses(changes, head.versions.latest(), live)
-	// If the plan leaves out the change of an ACL, other changes may have to wait for it. Plan again until no
-	// more changes are deferred.
-	for deferACLs(changes) || p == nil {
+	deferACLs(changes)
+	for {
 		a := &admission{makePlan: makePlan, desired: desiredFor(changes, &head.Desired), live: live}
-		p = a.admitAll(unitsOf(changes, head, live))
+		p := a.admitAll(unitsOf(changes, head, live))
 		if p.Errored {
-			break
+			return p
+		}
+		// If the plan leaves out the change of an ACL, other changes may have to wait for it. Then plan again.
+		hasDeferred := deferACLs(changes)
+		if !hasDeferred {
+			return p
 		}
 	}
-	return p
 }
 
 // declarations returns the two sides of the diff. For the parts of the head that have errors, both sides
 // use the base, so these parts show no difference.
 func (m *Merge) declarations() (base, head *declarations) {
-	return declare(m.Base), declare(slices.Compact(slices.Concat(Versions{m.Head}, m.Base)))
+	headFirst := slices.Concat(Versions{m.Head}, m.Base)
+	headFirst = slices.Compact(headFirst) // The base begins with the head itself if that was applied last.
+	return declare(m.Base), declare(headFirst)
 }
 
 // add adds the notes about a judged change to the decision. It also keeps the change open in the cursor,

@@ -137,7 +137,8 @@ func (d *declarations) topicValues(name string) values {
 		setIf(a.AllowRemote, plans.FieldConsent, "allow_remote", on)
 		setIf(a.AllowUnknownSize, plans.FieldConsent, "allow_unknown_size", on)
 	}
-	if !source.Desired.Declares(name) || name == source.Desired.Journal.Topic {
+	isJournal := name == source.Desired.Journal.Topic
+	if !source.Desired.Declares(name) || isJournal {
 		t, _ = source.Desired.UndeclaredRules(name) // The plan reports the errors of these rules.
 	}
 	if t == nil {

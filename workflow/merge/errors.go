@@ -48,8 +48,10 @@ func ownErrors(base, head *Version) []diag.Diagnostic {
 			return false
 		}
 		team := plans.Address(d.Address).Team(head.Desired)
-		wasBroken := hadErrors[d.Address] || hadErrors[string(plans.TeamAddress(team))] || (isUnusable && team != "")
-		return !wasBroken || base.folders[team] != head.folders[team]
+		teamWasBroken := hadErrors[string(plans.TeamAddress(team))] || (isUnusable && team != "")
+		wasBroken := hadErrors[d.Address] || teamWasBroken
+		hasFolderChanged := base.folders[team] != head.folders[team]
+		return !wasBroken || hasFolderChanged
 	})
 }
 

@@ -49,7 +49,7 @@ func (m *Merge) recheck(held, pending []*change, head *declarations) {
 		fresh.judge(head, m.Live)
 		c.verdict = conflicts
 		switch {
-		case head.source(c.Key, c.before) == nil:
+		case head.source(c.Key, c.before) == nil: // Its declaration cannot be read, so it stays open.
 		case c.Field == plans.FieldAbsent:
 			if !keepsAccess(c.Key, head, covered, m.Live) {
 				c.verdict = done

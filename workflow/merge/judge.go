@@ -44,7 +44,7 @@ func judge(changes []*change, head *declarations, live *state.Snapshot) {
 	}
 	for _, c := range changes {
 		switch {
-		case c.Field == plans.FieldExists:
+		case c.Field == plans.FieldExists: // The first loop has judged it.
 		case created[c.Address] && c.target.isDeclared() && c.Field != plans.FieldConsent:
 			c.verdict = writes
 			c.expectIfNew(plans.Absent)
@@ -97,7 +97,7 @@ func (c *change) judgeTopic(head *declarations, live *state.Snapshot) {
 		c.compare(now.Value, c.target.own)
 	case t == nil && c.CanConflict() && c.target.own != plans.Absent:
 		c.refuse("the topic does not exist")
-	case t == nil:
+	case t == nil: // Without the topic, there is nothing to remove or to place.
 	case c.Field == plans.FieldReplicationFactor && live.NotOffered.Replicas:
 		c.wait("the cluster does not show the replication factor")
 	case c.Field == plans.FieldReplicationFactor:
@@ -124,8 +124,8 @@ func (c *change) deletesOtherTopic(t *state.Topic) bool {
 func (c *change) compare(live, target plans.OwnValue) {
 	c.expectIfNew(live)
 	switch {
-	case c.Same(live, target):
-	case !c.IsPending():
+	case c.Same(live, target): // The change is done.
+	case !c.IsPending(): // A held change is never written.
 		c.refuse(c.DescribeDifference(live, target))
 	case !c.expects(live):
 		words := c.ShowApart(append([]plans.OwnValue{live}, c.Expected...)...)

@@ -67,7 +67,7 @@ func refuseUnexpectedLosses(changes []*change, base, head *declarations, live *s
 			inherits := override == plans.Absent || c.target.own == plans.Absent
 			adoptsOtherValue := isNewBlock[c.Address] && !c.Same(override, c.before.own)
 			switch {
-			case loss == "":
+			case loss == "": // The change deletes no records.
 			case !c.before.isDeclared(), adoptsOtherValue:
 				c.refuseLoss("the topic already exists, and the config is "+c.showLive(override), loss)
 			case inherits && isDefaultUnexpected(c.Item, base, head, live):

@@ -81,11 +81,14 @@ func (c *change) removesPartitions(live *state.Snapshot) bool {
 
 // addOnce adds a note, unless the last one has the same key and label.
 func (n *Notes) addOnce(note Note) {
-	if i := len(*n) - 1; i >= 0 && (*n)[i].Key == note.Key && (*n)[i].Label == note.Label {
-		(*n)[i].Own = (*n)[i].Own || note.Own
-	} else {
-		*n = append(*n, note)
+	if notes := *n; len(notes) > 0 {
+		last := &notes[len(notes)-1]
+		if last.Key == note.Key && last.Label == note.Label {
+			last.Own = last.Own || note.Own
+			return
+		}
 	}
+	*n = append(*n, note)
 }
 
 // errorNotes returns one note for each team, topic or principal that has errors in the head.

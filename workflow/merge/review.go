@@ -140,10 +140,11 @@ func (r *reviewer) listKeys(changes []*change) {
 		k := plans.KeyChange{Key: c.Key, Loss: r.lossOf(c), Conflict: c.conflict}
 		k.Before, k.After = c.declaredWords()
 		k.Deny = c.Field == plans.FieldACL && c.acl().Deny
-		if r.isListed(c, whole[c.Address], k.Loss != "") {
+		loses := k.Loss != ""
+		if r.isListed(c, whole[c.Address], loses) {
 			keys = append(keys, k)
 		}
-		if k.Loss != "" {
+		if loses {
 			// isListed and lossByNewConsent read this list for keys such as allow_data_loss. It is complete by
 			// then, because the keys of configs are sorted first.
 			r.losses[c.Address] = append(r.losses[c.Address], c.Item)
@@ -158,6 +159,7 @@ func (r *reviewer) listKeys(changes []*change) {
 func (r *reviewer) isListed(c *change, isWhole, loses bool) bool {
 	switch {
 	case c.Field == plans.FieldConsent:
+		// Consent needs no line if that of its block, or of the config that it allows, already shows the change.
 		isImplicit := isWhole || (c.Item == allowDataLoss && len(r.losses[c.Address]) > 0)
 		isOnlySignOfLoss := loses && (c.oldVersion == nil || c.Item == allowDataLoss)
 		return !isImplicit || isOnlySignOfLoss

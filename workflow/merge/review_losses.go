@@ -179,6 +179,7 @@ func (r *reviewer) inheritedLoss(c *change) string {
 	written := r.writtenDefaults(entity, givesConsent)
 	written.FindInheritingTopics(r.live, r.plan.Changes)
 	if !written.LosesData() && r.isAllowed(c) {
+		// The consent also covers topics that are created between the snapshot and the merge.
 		written.FindInheritingTopics(r.withLaterTopics(), r.plan.Changes)
 	}
 	var losses []string
@@ -203,7 +204,8 @@ func (r *reviewer) writtenDefaults(entity state.Entity, withPending bool) plans.
 	for _, info := range entity.Kind().Keys {
 		key := plans.ValueKey(entity, info.Name)
 		target, isEdited := r.head.value(key), r.editsDefault(key)
-		if !target.isDeclared() || (!isEdited && !withPending) {
+		isWritten := target.isDeclared() && (isEdited || withPending)
+		if !isWritten {
 			continue
 		}
 		edit := plans.StepConfig{Name: info.Name, Before: plans.ValueIn(live, info.Name), After: target.own.Text()}

@@ -96,17 +96,24 @@ func (s *Skipped) changes(others []*change, head *declarations, live *state.Snap
 	for _, key := range slices.SortedFunc(maps.Keys(s.steps), plans.Key.Compare) {
 		// If the key's block has errors in the head, the merge that corrects them will apply this step.
 		awaitsRepair := differs(key, s.last, head) && len(s.steps[key]) == 1
-		if covered[key] || awaitsRepair || shownKey(key, live) != key {
+		isSettingOfMissingTopic := shownKey(key, live) != key
+		if covered[key] || awaitsRepair || isSettingOfMissingTopic {
 			continue
 		}
 		if note := cmp.Or(s.missedUndo(key, head, live), s.withdrawn(key, covered, live)); note.Reason != "" {
-			last := s.steps[key][len(s.steps[key])-1]
+			last := s.lastStep(key)
 			last.record.Opened = now.UTC()
 			removesGrant := note.Own && last.before.acl != nil && !last.before.acl.Deny
 			skipped = append(skipped, skippedChange(last.record, note, removesGrant))
 		}
 	}
 	return skipped
+}
+
+// lastStep returns the latest change of a key, which must have one.
+func (s *Skipped) lastStep(key plans.Key) step {
+	steps := s.steps[key]
+	return steps[len(steps)-1]
 }
 
 // skippedChange returns a change that is reported with a note, and never written.
@@ -132,7 +139,7 @@ func (s *Skipped) unreadNotes() Notes {
 // commit's value. Either somebody has applied the skipped commit, or it declared what the cluster already
 // had. In all other cases, missedUndo returns the zero Note.
 func (s *Skipped) missedUndo(key plans.Key, head *declarations, live *state.Snapshot) Note {
-	last := s.steps[key][len(s.steps[key])-1]
+	last := s.lastStep(key)
 	c := last.judged(key, s.last, live)
 	if !c.isDue() || differs(key, s.last, head) || head.isCoveredByAbsentPrincipal(key) {
 		return Note{}
@@ -248,7 +255,8 @@ func (m *Merge) abandoned(changes []*change, head *declarations) (skipped []*cha
 		removal := step{after: c.before}
 		if removal.isOutstanding(c.Key, head, nil, m.Live) {
 			note := Note{Reason: "its removal was still pending, and is no longer declared. " + mergeAgain}
-			skipped = append(skipped, skippedChange(c.OpenChange, note, false))
+			const removesGrant = false // The key is that of a whole topic or principal, not of an ACL.
+			skipped = append(skipped, skippedChange(c.OpenChange, note, removesGrant))
 		}
 	}
 	return skipped

@@ -17,11 +17,14 @@ func TeamsAtFault[E any](teams []string, try func(teams []string) (errs E, faile
 			group := groups[0]
 			groups = groups[1:]
 			errs, failed := try(group)
-			switch {
-			case !failed:
-			case len(group) > 1:
+			if !failed {
+				continue
+			}
+			if len(group) > 1 {
 				groups = append(halves(group), groups...)
-			case !yield(group[0], errs):
+				continue
+			}
+			if !yield(group[0], errs) {
 				return
 			}
 		}
@@ -30,5 +33,6 @@ func TeamsAtFault[E any](teams []string, try func(teams []string) (errs E, faile
 
 // halves splits a list in the middle. It returns no empty half.
 func halves(teams []string) [][]string {
-	return slices.Collect(slices.Chunk(teams, max(1, (len(teams)+1)/2)))
+	largerHalf := (len(teams) + 1) / 2
+	return slices.Collect(slices.Chunk(teams, max(1, largerHalf)))
 }

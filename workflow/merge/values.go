@@ -54,7 +54,7 @@ func (c *change) judgeValue(live *state.Snapshot) {
 	now, target := c.Read(live), cmp.Or(c.target.own, plans.Absent)
 	switch {
 	case !c.target.isDeclared() && !c.isRemovedWithBlock(): // The value is no longer declared, and stays as it is.
-	case now.NotOffered && target == plans.Absent:
+	case now.NotOffered && target == plans.Absent: // A cluster without such values has none to remove.
 	case now.IsUnknown():
 		c.wait(now.WhyUnknown)
 	default:
@@ -70,7 +70,7 @@ func (c *change) judgeValue(live *state.Snapshot) {
 // access, including what was granted by hand, so the change never conflicts.
 func (c *change) judgeAbsentPrincipal(live *state.Snapshot) {
 	switch {
-	case !c.target.isDeclared():
+	case !c.target.isDeclared(): // Removing the absent_principal block changes nothing in the cluster.
 	case live.Access == nil || live.Access.Unreadable != "":
 		c.wait("the ACLs cannot be read")
 	default:

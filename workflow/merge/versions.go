@@ -71,7 +71,8 @@ type Reader func(commit, dir string, only config.Part) (*Version, error)
 // has SharedErrors.
 func (read Reader) usable(commit, dir string, only config.Part) (*Version, error) {
 	v, err := read(commit, dir, only)
-	if errors.Is(err, ErrUnusableCommit) || (err == nil && len(SharedErrors(v.Loaded)) > 0) {
+	hasSharedErrors := err == nil && len(SharedErrors(v.Loaded)) > 0
+	if errors.Is(err, ErrUnusableCommit) || hasSharedErrors {
 		return nil, nil
 	}
 	return v, err
@@ -104,8 +105,11 @@ func (v *Version) canReadBlock(block config.Grantee) bool {
 // block in which another version declares that ACL. If it is a team's block, the team that owns the ACL's
 // resource in this version must be readable too, since the block may have moved there.
 func (v *Version) canReadGrant(acl state.ACL, block config.Grantee) bool {
-	if block.Team == "" || !v.canReadBlock(block) {
-		return v.canReadBlock(block)
+	if !v.canReadBlock(block) {
+		return false
+	}
+	if block.Team == "" {
+		return true
 	}
 	if len(v.brokenBlocks) == 0 { // This is a shortcut for the case that only whole teams have errors.
 		return v.brokenTeams.GranteeOf(acl).Team == ""
@@ -157,12 +161,12 @@ func ReadBase(first *Version, lastApplied []state.AppliedCommit, read Reader) (b
 		only := config.Part{Team: func(t *config.Team) bool { return slices.Contains(applied.Teams, t.Name) }}
 		switch {
 		case len(base) > 0 && (base[0].isComplete() || applied.Commit == base[0].Commit):
-			continue
-		case len(base) == 0 && i > 0:
+			continue // This commit has nothing to fill in.
+		case len(base) == 0 && i > 0: // The last applied commit is unusable, too.
 			return nil, nil
-		case len(base) == 0:
+		case len(base) == 0: // The last applied commit takes the place of first, so all teams are needed.
 			only.Team = nil
-		case i == 0:
+		case i == 0: // The last applied commit fills in for the parts of first that have errors.
 			only.Team = first.needsTeam
 		}
 		v, err := read.usable(applied.Commit, applied.Dir, only)

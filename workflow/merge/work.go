@@ -50,7 +50,8 @@ func workOf(p *plans.Plan) *work {
 	for e := range p.Edits() {
 		for i, cause := range e.Causes {
 			w.byAddress[cause] = true
-			w.copying[cause] = w.copying[cause] || i < e.Copies
+			causesCopy := i < e.Copies // The causes of the copies come first.
+			w.copying[cause] = w.copying[cause] || causesCopy
 		}
 		w.addBalance(&e)
 	}
@@ -138,6 +139,7 @@ func (c *change) start(w *work, head *declarations) {
 		c.Awaits = w.requests[plans.Key{Address: c.Address, Field: plans.FieldExists}]
 	}
 	causesEdits := topicOf(c.Key) == "" && w.byAddress[c.Address]
+	// A partial change has started only if the plan does some of its work.
 	c.Started = !c.Partial || len(c.Awaits) > 0 || causesEdits
 	c.Partial = c.Partial || c.conflict != "" // The partitions that conflict keep the change open.
 	c.Copying = c.Copying || (w.copying[c.Address] && c.canCopy(head))

@@ -243,11 +243,17 @@ func (c *Checkout) branchSince(ctx context.Context, ancestor string) (string, ma
 	for line := range strings.Lines(out) {
 		fields := strings.Fields(line)
 		seconds, _ := strconv.ParseInt(fields[0], 10, 64) // git prints a number, also for a malformed date.
-		times[fields[1]], parents[fields[1]] = time.Unix(seconds, 0), fields[2:]
+		commit := fields[1]
+		times[commit], parents[commit] = time.Unix(seconds, 0), fields[2:]
+	}
+	// With --ancestry-path, git has listed only the commits that contain the ancestor.
+	containsAncestor := func(commit string) bool {
+		_, isListed := times[commit]
+		return isListed
 	}
 	var pairs strings.Builder
 	for commit := c.Head; commit != ancestor; {
-		i := slices.IndexFunc(parents[commit], func(parent string) bool { _, contains := times[parent]; return contains })
+		i := slices.IndexFunc(parents[commit], containsAncestor)
 		if i < 0 {
 			return "", nil, tooShallow(ancestor)
 		}

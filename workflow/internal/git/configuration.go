@@ -142,8 +142,12 @@ func (h *History) Find(ctx context.Context, commit, lastApplied string) (dir str
 		}
 	}
 	files, err := h.tree(ctx, commit, h.Dir)
-	if err != nil || (!files.isEmpty() && len(h.Latest.Clusters) <= 1) {
+	if err != nil {
 		return h.Dir, err
+	}
+	// With several clusters, this one's block can have come from elsewhere although the directory had files.
+	if !files.isEmpty() && len(h.Latest.Clusters) <= 1 {
+		return h.Dir, nil
 	}
 	if _, found, err := h.EarlierLabel(ctx, commit, h.Dir); err != nil || found {
 		return h.Dir, err

@@ -69,10 +69,14 @@ func Make(seen Observation, o Options) (*Report, error) {
 	}
 	r := newReport(seen.Snapshot.ClusterID, seen.Snapshot.TakenAt, o, reasons)
 	r.Without = state.NotNil(stopping)
+	var voterWarnings []Finding
+	if len(stopping) > 0 { // Without a stop, quorumFindings has them.
+		voterWarnings = c.missingVoters()
+	}
 	r.Warnings = state.NotNil(slices.Concat(
 		c.unfinishedDrains(d),
 		c.emptyBrokers(d),
-		c.missingVoters(len(stopping) > 0),
+		voterWarnings,
 		accepted,
 		notNeeded,
 		c.notOffered(),
@@ -305,7 +309,10 @@ func (c checker) quorumFindings() []Finding {
 	left := len(c.Snapshot.Voters) - len(missing)
 	majority := len(c.Snapshot.Voters)/2 + 1
 	if len(c.Snapshot.Voters) == 0 || left >= majority {
-		return c.missingVoters(len(c.stopping) == 0)
+		if len(c.stopping) > 0 {
+			return nil
+		}
+		return c.missingVoters()
 	}
 	return []Finding{{
 		Code: QuorumLost,
@@ -317,12 +324,9 @@ func (c checker) quorumFindings() []Finding {
 	}}
 }
 
-// missingVoters returns findings about the KRaft voters that are down or lag, or nil if isShown is false. These
-// findings fail a check of the present health. They are only warnings for a stop that the quorum survives.
-func (c checker) missingVoters(isShown bool) []Finding {
-	if !isShown {
-		return nil
-	}
+// missingVoters returns findings about the KRaft voters that are down or lag. These findings fail a check of the
+// present health. They are only warnings for a stop that the quorum survives.
+func (c checker) missingVoters() []Finding {
 	return lists.Map(findings.MissingVoters(c.Snapshot), func(f findings.Finding) Finding {
 		return Finding{Code: VoterDown, Summary: f.Summary, Detail: f.Detail, Brokers: c.Snapshot.MissingVoters()}
 	})
@@ -334,14 +338,17 @@ func (c checker) missingVoters(isShown bool) []Finding {
 func (c checker) unreadFindings(unread []state.Unread) (needed, notNeeded []Finding) {
 	unread = lists.Filter(unread, func(u state.Unread) bool {
 		id, ofBroker := u.Broker()
-		return !ofBroker || c.brokers[id].noAnswer == nil || c.stops(id) || u.What == state.PartMetadata
+		isOfSilentBroker := ofBroker && c.brokers[id].noAnswer != nil && !c.stops(id)
+		return !isOfSilentBroker || u.What == state.PartMetadata
 	})
 	describe := func(list []state.Unread) []Finding {
 		return lists.Map(findings.Unread(list), func(d diag.Diagnostic) Finding {
 			return Finding{Code: Unknown, Summary: d.Summary, Detail: d.Detail}
 		})
 	}
-	return describe(lists.Filter(unread, c.needs)), describe(slices.DeleteFunc(unread, c.needs))
+	needed = describe(lists.Filter(unread, c.needs))
+	notNeeded = describe(slices.DeleteFunc(unread, c.needs))
+	return needed, notNeeded
 }
 
 // needs reports whether an unread part can hide a reason to fail the check. A new kind of part counts as needed
@@ -381,7 +388,8 @@ func (c checker) notOffered() []Finding {
 	skipIf(s.Lacks(state.DescribeLogDirsAPI), "disks")
 	skipIf(s.LacksConfig(state.MinISRConfig), state.MinISRConfig)
 	// A cluster that lacks only this request uses ZooKeeper, and has no quorum to check.
-	skipIf(s.Lacks(state.DescribeQuorumAPI) && (c.hosted || len(skipped) > 0), "the KRaft quorum")
+	mayHideQuorum := c.hosted || len(skipped) > 0
+	skipIf(s.Lacks(state.DescribeQuorumAPI) && mayHideQuorum, "the KRaft quorum")
 	if len(skipped) == 0 {
 		return nil
 	}

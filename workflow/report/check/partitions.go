@@ -161,7 +161,8 @@ func (c checker) leaderChanges() (changes []LeaderChange) {
 	gains := map[state.BrokerID]int{}
 	for _, p := range c.Snapshot.Partitions {
 		leads[p.Leader]++
-		if next := state.Without(c.inSync(p), c.stopping); c.stops(p.Leader) && len(next) > 0 {
+		next := state.Without(c.inSync(p), c.stopping)
+		if c.stops(p.Leader) && len(next) > 0 {
 			gains[next[0]]++
 		}
 	}

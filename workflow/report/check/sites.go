@@ -21,7 +21,8 @@ func (all brokers) racksOfSites(declared config.Sites, names []string) (racks []
 		}
 		before := len(racks)
 		for _, id := range slices.Sorted(maps.Keys(all)) {
-			switch b := all[id]; declared.Of(b.rack) {
+			b := all[id]
+			switch declared.Of(b.rack) {
 			case name:
 				racks = append(racks, b.rack)
 			case "":

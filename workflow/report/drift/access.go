@@ -57,19 +57,23 @@ func (r *Report) AddUndeclaredAccess(d *config.Desired, s *state.Snapshot, targe
 		p := &r.Principals[i]
 		own, isDeclared := folders[p.Principal]
 		p.Vital = p.Vital || isDeclared
-		p.ACLs = slices.DeleteFunc(p.ACLs, func(acl state.ACL) bool {
-			var others []string
+		isOfTargetedTeam := func(team string) bool {
+			return isTargeted(plans.AccessAddress(config.Grantee{Principal: p.Principal, Team: team}))
+		}
+		var listed []state.ACL
+		for _, acl := range p.ACLs {
+			var reached []string
 			if isDeclared {
-				others = teamsReachedBy(d, acl, p.Team, own)
+				reached = teamsReachedBy(d, acl, p.Team, own)
 			}
-			isOfTargetedTeam := func(team string) bool {
-				return isTargeted(plans.AccessAddress(config.Grantee{Principal: p.Principal, Team: team}))
+			if at := slices.IndexFunc(reached, isOfTargetedTeam); at >= 0 {
+				r.Durable = append(r.Durable, crossTeamGrant(acl, reached[at], p.Team))
 			}
-			if at := slices.IndexFunc(others, isOfTargetedTeam); at >= 0 {
-				r.Durable = append(r.Durable, crossTeamGrant(acl, others[at], p.Team))
+			if len(reached) == 0 && isOfTargetedTeam(p.Team) {
+				listed = append(listed, acl)
 			}
-			return len(others) > 0 || !isOfTargetedTeam(p.Team)
-		})
+		}
+		p.ACLs = listed
 	}
 	r.Principals = slices.DeleteFunc(r.Principals, func(p UndeclaredPrincipal) bool { return len(p.ACLs) == 0 })
 	r.Drifted = r.hasDrift()

@@ -19,15 +19,16 @@ func Comparable(d *config.Desired, s *state.Snapshot) *config.Desired {
 	out := *d
 	out.Topics = slices.Clone(d.Topics)
 	out.Absent = slices.Clone(d.Absent)
-	result := d
+	isRelaxed := false
 	for i := range out.Topics {
-		if t := &out.Topics[i]; hasExtraPartitions(t, s) {
+		t := &out.Topics[i]
+		if hasExtraPartitions(t, s) {
 			t.Partitions = 0
-			result = &out
+			isRelaxed = true
 		}
-		if t := &out.Topics[i]; otherHostedFactor(d, t, s) > 0 {
+		if otherHostedFactor(d, t, s) > 0 {
 			t.ReplicationFactor = 0
-			result = &out
+			isRelaxed = true
 		}
 	}
 	for i := range out.Absent {
@@ -35,10 +36,13 @@ func Comparable(d *config.Desired, s *state.Snapshot) *config.Desired {
 			a.MaxBytes = math.MaxInt64
 			a.AllowRemote = true
 			a.AllowUnknownSize = true
-			result = &out
+			isRelaxed = true
 		}
 	}
-	return result
+	if !isRelaxed {
+		return d
+	}
+	return &out
 }
 
 func hasExtraPartitions(t *config.Topic, s *state.Snapshot) bool {

@@ -97,7 +97,8 @@ func (r *Report) SuggestRepairs(d *config.Desired) {
 	}
 	for i, item := range r.Durable {
 		if hasCommand(item) {
-			r.Durable[i].Remedies = toFinish(phrase.ApplyBrokersCommand(state.Union(slices.Clone(dead), *item.Broker)...))
+			brokers := state.Union(slices.Clone(dead), *item.Broker)
+			r.Durable[i].Remedies = toFinish(phrase.ApplyBrokersCommand(brokers...))
 			r.Durable[i].Remedies[0].Repairs = slices.Contains(dead, *item.Broker)
 		}
 	}

@@ -76,7 +76,8 @@ func isCordonUnknown(p *plans.Plan, broker plans.Address) bool {
 // differenceOf returns the difference that an edit removes, or none if it is reported elsewhere.
 func differenceOf(e *plans.Edit) []Item {
 	item := Item{Topic: e.Topic()}
-	switch adds := e.After == plans.Present; {
+	adds := e.After == plans.Present
+	switch {
 	case e.Field == plans.FieldExists && adds:
 		item.Kind, item.Count, item.Detail = Missing, e.Change.Partitions.After, "the topic does not exist"
 	case e.Field == plans.FieldExists:

@@ -35,14 +35,15 @@ func leftovers(s *state.Snapshot, d *config.Desired) []Item {
 func leftoverCordons(s *state.Snapshot, d *config.Desired) (items []Item) {
 	for _, b := range s.Brokers {
 		switch declared := d.DeclaredBroker(b.ID); {
-		case declared.Drain || declared.Undrain:
+		case declared.Drain || declared.Undrain: // The plan compares the cordon of such a broker.
 		case b.Cordoned && len(declared.LogDirs) == 0:
 			detail := fmt.Sprintf("broker %d is cordoned, but your files do not drain it", b.ID)
 			remedies := []diag.Remedy{findings.Uncordon(b.ID)}
 			items = append(items, Item{Kind: Cordon, Broker: &b.ID, Detail: detail, Remedies: remedies})
 		default:
 			for _, dir := range b.LogDirs {
-				if block := declared.LogDirs.At(dir.Path); dir.Cordoned && !block.Empties() {
+				block := declared.LogDirs.At(dir.Path)
+				if dir.Cordoned && !block.Empties() {
 					detail := fmt.Sprintf("log dir %q of broker %d is cordoned; kafka-configs can remove it from cordoned.log.dirs",
 						dir.Path, b.ID)
 					items = append(items, Item{Kind: Cordon, Broker: &b.ID, Name: dir.Path, Detail: detail})
@@ -91,7 +92,8 @@ func leftoverThrottles(s *state.Snapshot) (items []Item) {
 func lowMinISRs(s *state.Snapshot, d *config.Desired) (items []Item) {
 	topics, inherited := temporary.LowMinISRs(s)
 	for _, t := range topics {
-		if own, _ := t.MinISR(); !d.Mentions(t.Name) {
+		if !d.Mentions(t.Name) {
+			own, _ := t.MinISR()
 			detail := fmt.Sprintf("%s is %d, below the inherited %d", state.MinISRConfig, own, inherited)
 			items = append(items, Item{
 				Kind:    LowMinISR,

@@ -228,8 +228,9 @@ func (r *Report) addDiagnostics(p *plans.Plan) {
 
 func brokerLoads(s *state.Snapshot, d *config.Desired) []Broker {
 	all := s.Loads()
-	network := s.NetworkUsage(s)
-	disks := state.NewDiskForecast(s, s, d.DiskOf)
+	layout := s // The report is about the replicas where they are now, not where a plan would put them.
+	network := s.NetworkUsage(layout)
+	disks := state.NewDiskForecast(s, layout, d.DiskOf)
 	brokers := []Broker{}
 	for _, b := range s.Brokers {
 		load := all[b.ID]

@@ -11,11 +11,11 @@ import (
 // normal apply raises no drift alert. The argument is the plan of that apply.
 func (r *Report) MarkInProgress(running *plans.Plan) {
 	planned := map[string]bool{}
-	work := &Report{Durable: differencesOf(running)}
+	work := differencesOf(running)
 	for _, move := range running.LogDirMoves {
-		work.Durable = append(work.Durable, Item{Kind: LogDirMove, Broker: &move.Broker})
+		work = append(work, Item{Kind: LogDirMove, Broker: &move.Broker})
 	}
-	for _, item := range work.Durable {
+	for _, item := range work {
 		planned[item.changeKey()] = true
 		// Once most partitions have the new factor, the remaining ones appear as Placement.
 		if item.Kind == ReplicationFactor {

@@ -379,9 +379,11 @@ func (rep *Report) addMoves(snap *state.Snapshot, recorded *journal.State, sizes
 			if n, ok := sizes[replica{tp, b}]; ok {
 				c.Bytes = &n
 			}
-			if n, ok := sizes[replica{tp, p.Leader}]; ok {
-				// With tiered storage, a new replica can skip a part of the leader's log.
-				c.Of = new(max(n-p.Skipped, min(n, sizes[replica{tp, b}])))
+			if ofLeader, ok := sizes[replica{tp, p.Leader}]; ok {
+				// With tiered storage, a new replica can skip a part of the leader's log. It may have copied more anyway.
+				needed := ofLeader - p.Skipped
+				copied := min(ofLeader, sizes[replica{tp, b}])
+				c.Of = new(max(needed, copied))
 			}
 			m.Copies = append(m.Copies, c)
 		}

@@ -200,7 +200,8 @@ func describe(d *config.Desired, t *state.Topic, permissions *state.Authorizer) 
 			Approximate: users.Writes.Known && users.Writes.Approximate,
 		},
 	}
-	if remote := t.RemoteSize(); t.HasRemoteData() {
+	if t.HasRemoteData() {
+		remote := t.RemoteSize()
 		row.Tiered, row.RemoteBytes = true, ifKnown(remote.Bytes, remote.Known)
 	}
 	if users.Writes.Known && len(t.Partitions) > 0 {
