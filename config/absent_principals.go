@@ -42,7 +42,7 @@ func (l *loader) readAbsentPrincipals() (absent []AbsentPrincipal) {
 		read(b, "allow_cluster_lockout", &p.AllowClusterLockout, asBool)
 		earlier, isRepeated := first[in.name]
 		switch {
-		case in.nameUnknown:
+		case in.nameUnknown: // The error is already reported, and b has failed.
 		case !isName(in.name, principalName) || strings.HasSuffix(in.name, ":*"):
 			b.fail("invalid_name", "Invalid name for absent_principal "+phrase.Quote(in.name),
 				`Name one principal, such as "User:app". `+
@@ -81,6 +81,7 @@ func (l *loader) ignoreAbsentPrincipals(d *Desired) {
 			if len(denials) < len(p.ACLs) {
 				warn(absent, "access", p.Source)
 			}
+			// Only deny blocks declare DENY rules, so all remaining ACLs count for InRules.
 			p.ACLs, p.InRules = denials, len(denials)
 		}
 	}

@@ -81,7 +81,8 @@ func (d *Desired) Access(live []state.ACL) []*Access {
 	}
 	managerOf := func(acl state.ACL) *Access {
 		g := d.GranteeOf(acl)
-		if top := all[Grantee{Principal: g.Principal}]; all[g] == nil && top != nil {
+		top := all[Grantee{Principal: g.Principal}]
+		if all[g] == nil && top != nil { // The team has no block for the principal, so the top folder's block counts.
 			all[g] = &Access{Grantee: g, Block: top.Block}
 		}
 		return all[g]
@@ -100,10 +101,12 @@ func (d *Desired) Access(live []state.ACL) []*Access {
 	}
 	for g, a := range all {
 		top := all[Grantee{Principal: g.Principal}]
-		a.Broken = a.Broken || (top != nil && top.Broken) || d.IsBrokenTeam(g.Team)
+		isTopBroken := top != nil && top.Broken
+		a.Broken = a.Broken || isTopBroken || d.IsBrokenTeam(g.Team)
 		if a.IsAbsent {
 			a.Broken = false
-			a.Live = slices.DeleteFunc(a.Live, func(acl state.ACL) bool { return acl.Deny && !slices.Contains(a.Declared, acl) })
+			isUndeclaredDenial := func(acl state.ACL) bool { return acl.Deny && !slices.Contains(a.Declared, acl) }
+			a.Live = slices.DeleteFunc(a.Live, isUndeclaredDenial)
 		}
 		a.Declared = state.SortedACLs(a.Declared)
 		a.Live = state.SortedACLs(a.Live)

@@ -140,11 +140,12 @@ func checkReadable(b *block, team *Team, principal string, hosts []string) {
 	const detail = `Such an ACL is unlikely to match a client. Correct the principal or the hosts. For any host, use "*".`
 	_, name, _ := strings.Cut(principal, ":")
 	isReadable := !isOdd(principal) && name != "" && !slices.ContainsFunc(hosts, isOdd)
-	switch {
-	case isReadable:
-	case team != nil:
+	if isReadable {
+		return
+	}
+	if team != nil {
 		b.fail("invalid_value", summary, detail, b.at)
-	default:
+	} else {
 		b.loader.add(diag.WarningAt("unusual_name", summary, detail, b.at))
 	}
 }

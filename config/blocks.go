@@ -205,11 +205,17 @@ func asWriteDelay(v cty.Value) (Seconds, error) {
 func asElections(v cty.Value) (Elections, error) {
 	out := DefaultApply().Elections
 	fields, err := asFields(v, "count", "every")
-	if err == nil && fields["count"] != "" {
-		out.Count, err = asInteger(1, 100_000)(cty.StringVal(fields["count"]))
+	if err != nil {
+		return out, err
 	}
-	if err == nil && fields["every"] != "" {
-		out.Every, err = asSeconds(cty.StringVal(fields["every"]))
+	if count := fields["count"]; count != "" {
+		out.Count, err = asInteger(1, 100_000)(cty.StringVal(count))
+		if err != nil {
+			return out, err
+		}
+	}
+	if every := fields["every"]; every != "" {
+		out.Every, err = asSeconds(cty.StringVal(every))
 	}
 	return out, err
 }

@@ -65,7 +65,8 @@ func (l *loader) noteWork(files []*hclfile.File, initial int) {
 	if cache == nil {
 		return
 	}
-	cache.work += int64(initial - max(0, l.budget.Left) + budget.FileCost)
+	spent := initial - max(0, l.budget.Left)
+	cache.work += int64(spent + budget.FileCost)
 	for _, f := range files {
 		cache.work += int64(len(f.Src) * parsingCost)
 	}

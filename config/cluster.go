@@ -106,7 +106,9 @@ func (l *loader) readTLS(b *block) *TLS {
 				"Remove one of them.", b.expression(text).Range())
 		}
 	}
-	if has["cert"] != has["key"] || (b.isSet("key_password") && !has["key"]) {
+	hasHalfOfPair := has["cert"] != has["key"]
+	hasPasswordWithoutKey := b.isSet("key_password") && !has["key"]
+	if hasHalfOfPair || hasPasswordWithoutKey {
 		b.fail("incomplete_certificate", "Incomplete client certificate",
 			"Set both cert_file and key_file, or neither. For text instead of files, use cert_pem and key_pem.", b.at)
 	}

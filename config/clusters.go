@@ -105,7 +105,8 @@ func (l *loader) reportUnknownCluster(name string, at hcl.Range) {
 func (l *loader) dropOtherClusters() {
 	for _, kind := range slices.Sorted(maps.Keys(l.blocks)) {
 		l.blocks[kind] = slices.DeleteFunc(l.blocks[kind], func(syntax *hcl.Block) bool {
-			return schema.HasName(syntax.Type, "clusters") && !hasClustersPerElement(syntax) && !l.existsInCluster(syntax, l.ctx)
+			isDecidedAsWhole := schema.HasName(syntax.Type, "clusters") && !hasClustersPerElement(syntax)
+			return isDecidedAsWhole && !l.existsInCluster(syntax, l.ctx)
 		})
 	}
 }
@@ -138,7 +139,8 @@ func (l *loader) existsInCluster(syntax *hcl.Block, ctx *hcl.EvalContext) bool {
 	if names != nil && !hasClustersPerElement(syntax) {
 		b.warnOfUnusedOverrides(names)
 	}
-	return !*b.failed && (names == nil || slices.Contains(names, l.clusterName()))
+	includesChosen := names == nil || slices.Contains(names, l.clusterName()) // Without a list, it is in all clusters.
+	return !*b.failed && includesChosen
 }
 
 // warnOfUnusedOverrides warns of on blocks for clusters in which the block does not exist.

@@ -33,8 +33,10 @@ func (c Consent) IsGiven() bool { return c.Any || len(c.Values) > 0 }
 func (c Consent) Allows(name string, value *string) bool {
 	allowed, isNamed := c.Values[name]
 	switch {
-	case c.Any, !isNamed:
-		return c.Any
+	case c.Any:
+		return true
+	case !isNamed:
+		return false
 	case allowed == nil || value == nil:
 		return allowed == value
 	}

@@ -65,7 +65,8 @@ func (l *loader) readPattern(syntax *hcl.Block) Pattern {
 	}
 	clear(b.lines) // The attributes read so far are not settings that topics inherit.
 	p.layer = *readLayers(b)
-	if p.Undeclared && !slices.ContainsFunc(slices.Collect(maps.Keys(p.stated)), appliesToUndeclared) {
+	statedPaths := slices.Collect(maps.Keys(p.stated))
+	if p.Undeclared && !slices.ContainsFunc(statedPaths, appliesToUndeclared) {
 		l.add(diag.WarningAt("unused_attribute", "undeclared = true has no effect here",
 			"Undeclared topics take only replication_factor, min_insync_replicas, replicas and leaders. "+
 				"Set one of them, or remove the line.",
@@ -185,7 +186,8 @@ func (p *Pattern) matchesUndeclared(topic string) bool {
 func (d *Desired) UndeclaredRules(topic string) (*Topic, []diag.Diagnostic) {
 	matches := slices.DeleteFunc(d.patternsOf(topic), func(p *Pattern) bool { return !p.matchesUndeclared(topic) })
 	placesAll := d.Unmanaged.Replicas == UnmanagedPlace
-	if (len(matches) == 0 && !placesAll) || wildcard.MatchAny(d.Unmanaged.Exclude, topic) {
+	hasRules := len(matches) > 0 || placesAll
+	if !hasRules || wildcard.MatchAny(d.Unmanaged.Exclude, topic) {
 		return nil, nil
 	}
 	below := Topic{Replicas: Replicas{RackSpread: SpreadKeep}}
@@ -199,8 +201,10 @@ func (d *Desired) UndeclaredRules(topic string) (*Topic, []diag.Diagnostic) {
 	t.Replicas.Pin = nil
 	t.IgnoreConfig = []string{"*"}
 	maps.DeleteFunc(t.Config, func(key, _ string) bool { return key != state.MinISRConfig })
-	if topic == d.Journal.Topic && !d.keepJournalSafe(&t) {
-		return nil, nil
+	if topic == d.Journal.Topic {
+		if hasEnoughReplicas := d.keepJournalSafe(&t); !hasEnoughReplicas {
+			return nil, nil
+		}
 	}
 	if len(matches) == 0 {
 		return &t, nil
@@ -236,7 +240,8 @@ func (d *Desired) keepJournalSafe(rules *Topic) bool {
 		rules.Config = nil
 		// The rules can limit the brokers with a lower replication factor in mind, and leave too few for the journal.
 		limitsBrokers := r.Brokers != nil || r.Racks != nil || r.Class != ""
-		return !limitsBrokers || max(len(r.Brokers), len(r.Racks), d.Defaults.ReplicationFactor) > minISR
+		intendedReplicas := max(len(r.Brokers), len(r.Racks), d.Defaults.ReplicationFactor)
+		return !limitsBrokers || intendedReplicas > minISR
 	}
 	rules.Config = map[string]string{state.MinISRConfig: strconv.Itoa(minISR)}
 	return rules.ReplicationFactor > minISR

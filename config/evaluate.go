@@ -43,7 +43,10 @@ func (l *loader) evaluate(e hclsyntax.Expression, in scope) (cty.Value, bool) {
 		return cty.NilVal, false
 	}
 	references := e.Variables()
-	if !l.checkSecretAccess(e, references, in) || !l.checkReferences(references, in.topic) {
+	if !l.checkSecretAccess(e, references, in) {
+		return cty.NilVal, false
+	}
+	if !l.checkReferences(references, in.topic) {
 		return cty.NilVal, false
 	}
 	v, diags := l.budget.Evaluate(e, in.ctx)
@@ -52,7 +55,9 @@ func (l *loader) evaluate(e hclsyntax.Expression, in scope) (cty.Value, bool) {
 		return cty.NilVal, false
 	}
 	for _, d := range diag.FromHCL(l.withoutSecrets(diags, e, in), "invalid_expression") {
-		if word := hcl.ExprAsKeyword(e); word != "" && d.Code == "unknown_variable" && in.secrets != allSecrets {
+		word := hcl.ExprAsKeyword(e)
+		isUnquotedText := word != "" && d.Code == "unknown_variable"
+		if isUnquotedText && in.secrets != allSecrets { // In a credential, the word could be a password.
 			d.Detail = fmt.Sprintf("Text must be in quotes: %q", word)
 		}
 		l.add(d.About(in.topic))
@@ -98,7 +103,9 @@ func (l *loader) checkReferences(references []hcl.Traversal, topic string) bool 
 		}
 		if missing != nil {
 			// Searching for a similar name to suggest takes work, which counts against the budget.
-			_ = l.budget.Spend((len(l.variables) + len(l.locals)) * (budget.ExpressionCost + len(name)*len(name)/16))
+			candidates := len(l.variables) + len(l.locals)
+			costPerCandidate := budget.ExpressionCost + len(name)*len(name)/16
+			_ = l.budget.Spend(candidates * costPerCandidate)
 		}
 		if missing != nil && !l.isIncomplete {
 			l.add(missing.About(topic))
@@ -188,9 +195,9 @@ func (l *loader) functions(folder string) map[string]function.Function {
 // fileFunction returns the language's file(), which reads a text file. It reads only within the
 // given folder, which is "teams/NAME/" for a team and "" for the whole configuration. Paths are
 // always relative to the configuration's directory.
-func (l *loader) fileFunction(folder string, r secretAccess) function.Function {
+func (l *loader) fileFunction(folder string, access secretAccess) function.Function {
 	dir := l.source
-	if r == allSecrets && !l.options.Offline {
+	if access == allSecrets && !l.options.Offline {
 		dir = hclfile.Disk(l.dir) // Credentials come from the disk, because a commit has none, or only encrypted ones.
 	}
 	return function.New(&function.Spec{
@@ -201,17 +208,17 @@ func (l *loader) fileFunction(folder string, r secretAccess) function.Function {
 				return cty.NilVal, err
 			}
 			src, err := hclfile.ReadWithin(dir, folder, args[0].AsString())
-			if err != nil && r == allSecrets && l.options.Offline && l.options.Commit != nil {
+			if err != nil && access == allSecrets && l.options.Offline && l.options.Commit != nil {
 				return cty.UnknownVal(cty.String), nil // The file can still exist on the machine that connects.
 			}
 			if err = cmp.Or(err, l.budget.Spend(len(src)/2)); err != nil {
 				return cty.NilVal, err
 			}
-			if r != allSecrets && credentialText.Match(src) {
+			if access != allSecrets && credentialText.Match(src) {
 				return cty.NilVal, fmt.Errorf("%s has credentials, which only the cluster block can read",
 					phrase.Quote(args[0].AsString()))
 			}
-			if r == noSecrets {
+			if access == noSecrets {
 				l.noteInput(args[0].AsString(), src)
 			}
 			return cty.StringVal(string(src)), budget.CheckText(string(src))

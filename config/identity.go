@@ -130,6 +130,7 @@ func (l *loader) checkIdentity(d *Desired) {
 		return
 	}
 	own := d.Identity()
+	// own.ID comes from the files alone, while ClusterID can also come from flags and the environment.
 	isOutsideOfFiles := own.ID != d.Cluster.ClusterID || !l.quietValue(stated.Expr).IsKnown()
 	// Another error can also make the id unknown, so report this error only if there is no other.
 	if isOutsideOfFiles && !diag.HasErrors(l.All) {

@@ -66,15 +66,18 @@ func (l *loader) expandForEach(syntax *hcl.Block, forEach *hclsyntax.Attribute) 
 	}
 	var all []instance
 	repeatedBytes := budget.LengthOf(body) - budget.LengthOf(forEach)
-	perElement := hasClustersPerElement(syntax)
+	// If all elements have the same clusters, dropOtherClusters has already checked the whole block.
+	hasOwnClusters := hasClustersPerElement(syntax)
 	for _, each := range elements {
 		if l.budget.Spend(budget.InstanceCost+repeatedBytes/budget.BytesPerUnit) != nil {
 			l.reportBudget(forEach.Expr.Range())
 			return nil
 		}
-		if ctx := each.context(l.ctx); !perElement || l.existsInCluster(syntax, ctx) {
-			all = append(all, l.instanceOf(syntax, ctx))
+		ctx := each.context(l.ctx)
+		if hasOwnClusters && !l.existsInCluster(syntax, ctx) {
+			continue
 		}
+		all = append(all, l.instanceOf(syntax, ctx))
 	}
 	return all
 }

@@ -120,7 +120,7 @@ func (l *Loaded) Text(name string) []byte {
 func Load(dir string, o Options) *Loaded {
 	l := newLoader(dir, o)
 	names, err := hclfile.List(l.source)
-	names = o.withEdited(names, false)
+	names = o.withEdited(names, ofTopFolder)
 	if err != nil && len(names) == 0 {
 		l.add(diag.ErrorAt("unreadable", "Cannot read the configuration", phrase.Sentence(err), hcl.Range{}))
 		return &Loaded{Diagnostics: l.All}
@@ -139,10 +139,16 @@ func Load(dir string, o Options) *Loaded {
 		return l.load(l.onlyNeeded(files))
 	}
 	l.subfolders = hclfile.ListSubfolders(l.source)
-	l.subfolders.Files = o.withEdited(l.subfolders.Files, true)
+	l.subfolders.Files = o.withEdited(l.subfolders.Files, ofSubfolders)
 	l.subfolders.Skipped = append(l.subfolders.Skipped, o.Submodules...)
 	return l.load(files)
 }
+
+// These are the values of the parameter inSubfolders of withEdited.
+const (
+	ofTopFolder  = false
+	ofSubfolders = true
+)
 
 // withEdited adds the files of Options.Edited that are missing from a list of names. The argument
 // inSubfolders says whether the list has the files in subfolders, or those in the top folder.
@@ -242,6 +248,7 @@ func (l *loader) load(files []*hclfile.File) *Loaded {
 		if len(l.All) > 0 {
 			return l.result(nil)
 		}
+		// The files are an earlier version that lacks the cluster, so they declare nothing for it.
 		return &Loaded{Desired: Empty().Desired, Clusters: l.clusters}
 	}
 	d.Clusters, d.Identities = l.clusters, l.identities

@@ -50,7 +50,8 @@ func (d *Desired) ValueBlock(e state.Entity) *ValueBlock {
 func (d *Desired) ValueKinds() []*state.ValueKind {
 	return lists.Filter(state.ValueKinds, func(kind *state.ValueKind) bool {
 		hasBlock := slices.ContainsFunc(d.Values, func(b ValueBlock) bool { return b.Block == kind.Block })
-		return hasBlock || (kind.PrincipalOf != nil && len(d.AbsentPrincipals) > 0)
+		mayBelongToAbsentPrincipal := kind.PrincipalOf != nil && len(d.AbsentPrincipals) > 0
+		return hasBlock || mayBelongToAbsentPrincipal
 	})
 }
 
@@ -99,18 +100,8 @@ func appendValueBlock(blocks []ValueBlock, b *block, e state.Entity) []ValueBloc
 	v := ValueBlock{Entity: e, Values: map[string]string{}, Source: sourceOf(b.at), Lines: b.lines}
 	if kind.InConfig {
 		read(b, "config", &v.Values, func(config cty.Value) (map[string]string, error) { return b.asValues(kind, config) })
-	}
-	for i := 0; i < len(kind.Keys) && !kind.InConfig; i++ {
-		key, text := &kind.Keys[i], ""
-		read(b, key.Name, &text, func(given cty.Value) (string, error) {
-			if key.Unit == state.BytesPerSecond {
-				warnOfBareRate(b, e, key.Name, given)
-			}
-			return asValue(kind, key, given)
-		})
-		if text != "" {
-			v.Values[key.Name] = text
-		}
+	} else {
+		readValueAttributes(b, &v)
 	}
 	if kind.IsInherited() {
 		read(b, "allow_data_loss", &v.AllowDataLoss, asDefaultsConsent)
@@ -122,6 +113,23 @@ func appendValueBlock(blocks []ValueBlock, b *block, e state.Entity) []ValueBloc
 		return blocks
 	}
 	return append(blocks, v)
+}
+
+// readValueAttributes reads the values of a block that has an attribute for each key.
+func readValueAttributes(b *block, v *ValueBlock) {
+	kind := v.Kind()
+	for i := range kind.Keys {
+		key, text := &kind.Keys[i], ""
+		read(b, key.Name, &text, func(given cty.Value) (string, error) {
+			if key.Unit == state.BytesPerSecond {
+				warnOfBareRate(b, v.Entity, key.Name, given)
+			}
+			return asValue(kind, key, given)
+		})
+		if text != "" {
+			v.Values[key.Name] = text
+		}
+	}
 }
 
 // warnOfBareRate warns of a rate without a unit that is so low that the unit was probably forgotten. Kafka
@@ -270,7 +278,8 @@ func CanDeclareValue(e state.Entity, key, value string) bool {
 func canDeclareEntity(e state.Entity) bool {
 	kind := e.Kind()
 	if kind != state.Quotas {
-		return kind != nil && kind.IsSingle == (e.Name == "") && isRepresentable(e.Name)
+		isUnnamed := e.Name == "" // A kind that exists only once must have no name, and any other needs one.
+		return kind != nil && kind.IsSingle == isUnnamed && isRepresentable(e.Name)
 	}
 	selectors := kind.SelectorsOf(e.Name)
 	if selectors == nil {
@@ -349,7 +358,8 @@ func quotaEntityOf(selectors map[string]string) (_ state.QuotaEntity, invalid st
 func checkQuotaKeys(b *block, v *ValueBlock) {
 	_, isAddress := state.ParseQuotaEntity(v.Name)[state.QuotaIP]
 	for _, key := range slices.Sorted(maps.Keys(v.Values)) {
-		if isAddress != (key == state.ConnectionRate) {
+		isKeyForAddresses := key == state.ConnectionRate
+		if isAddress != isKeyForAddresses {
 			b.fail("invalid_value", fmt.Sprintf("The %s cannot have %s", v.Words(), key),
 				"An IP quota can set only "+state.ConnectionRate+". Other quotas cannot set that attribute. Remove the line.",
 				b.attribute(key).SrcRange)

@@ -64,7 +64,10 @@ func (l *loader) readPolicies() []Policy {
 		read(b, "severity", &p.Severity, asOneOf(diag.SeverityError, diag.SeverityWarning))
 		condition := b.expression("condition")
 		message := b.expression("error_message")
-		if *b.failed || condition == nil || message == nil || !l.checkPolicy(condition, message) {
+		if *b.failed || condition == nil || message == nil {
+			continue
+		}
+		if !l.checkPolicy(condition, message) {
 			continue
 		}
 		p.Condition = l.text(condition.Range())
@@ -86,6 +89,7 @@ func (l *loader) checkPolicy(condition, message hclsyntax.Expression) bool {
 	ctx.Variables = unknownPolicyValues()
 	before := len(l.All)
 	within := scope{ctx: ctx, allowsUnknown: true}
+	// Only the diagnostics that these calls add matter here.
 	l.isFalse(condition, within)
 	l.evaluate(message, within)
 	l.checkPolicyWords(condition)
@@ -103,12 +107,12 @@ func (l *loader) evaluatePolicy(p Policy, condition, message hclsyntax.Expressio
 	ctx.Variables = in.variables()
 	// Each team has its own budget, so that its topics cannot make the policies of others fail.
 	outer := *l.budget
-	left, known := l.policyBudgets[in.Topic.Team]
+	ofTeam, known := l.policyBudgets[in.Topic.Team]
 	if !known || p.OfPlan {
-		left = budget.Budget{Left: budget.Total}
+		ofTeam = budget.Budget{Left: budget.Total}
 	}
 	// An exhausted budget stays exhausted, so that a policy that cannot be evaluated never passes.
-	*l.budget = budget.Budget{Left: left.Left + budget.PolicyAllowance, Err: left.Err}
+	*l.budget = budget.Budget{Left: ofTeam.Left + budget.PolicyAllowance, Err: ofTeam.Err}
 	defer func() {
 		if !p.OfPlan {
 			l.policyBudgets[in.Topic.Team] = *l.budget

@@ -59,8 +59,11 @@ func setEdits(variables map[string]cty.Value, list cty.Value) {
 // plan.
 func usesEdits(e hclsyntax.Expression) bool {
 	return slices.ContainsFunc(e.Variables(), func(t hcl.Traversal) bool {
-		if t.RootName() != "plan" || len(t) == 1 {
-			return t.RootName() == "plan"
+		if t.RootName() != "plan" {
+			return false
+		}
+		if len(t) == 1 {
+			return true
 		}
 		attribute, isAttribute := t[1].(hcl.TraverseAttr)
 		return !isAttribute || attribute.Name == "edits"

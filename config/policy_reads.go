@@ -71,7 +71,7 @@ func (l *loader) readsOf(condition hclsyntax.Expression) []policyRead {
 		r, isRead := reads[whole.Range()]
 		word, isConstant := l.plainText(part)
 		switch {
-		case !isRead, !isConstant:
+		case !isRead, !isConstant: // There is nothing to narrow.
 		case isKey, asksForKey:
 			path := append(slices.Clip(r.path), hcl.TraverseIndex{Key: cty.StringVal(word)})
 			narrowed[whole.Range()] = policyRead{path: path, asksForKey: asksForKey}

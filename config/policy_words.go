@@ -94,8 +94,10 @@ func loopOf(reference *hclsyntax.ScopeTraversalExpr, loops []*hclsyntax.ForExpr)
 
 // editAttribute returns the attribute that an expression takes from the elements of plan.edits, or "".
 func editAttribute(e hclsyntax.Expression, loops []*hclsyntax.ForExpr) string {
-	if path := pathOf(e, loops); len(path) > 3 && slices.Equal(path[:3], []string{"plan", "edits", ""}) {
-		return path[3]
+	anyEdit := []string{"plan", "edits", ""}
+	path := pathOf(e, loops)
+	if len(path) > len(anyEdit) && slices.Equal(path[:len(anyEdit)], anyEdit) {
+		return path[len(anyEdit)]
 	}
 	return ""
 }
@@ -120,7 +122,9 @@ func pathOf(expression hclsyntax.Expression, loops []*hclsyntax.ForExpr) []strin
 		return pathOf(e.ValExpr, append(slices.Clip(loops), e))
 	case *hclsyntax.SplatExpr:
 		if each, isPath := hcl.UnwrapExpression(e.Each).(*hclsyntax.RelativeTraversalExpr); isPath {
-			attributes := namesIn(append(hcl.Traversal{hcl.TraverseRoot{}}, each.Traversal...))[1:]
+			// namesIn needs a root, which a relative path lacks.
+			withEmptyRoot := append(hcl.Traversal{hcl.TraverseRoot{}}, each.Traversal...)
+			attributes := namesIn(withEmptyRoot)[1:]
 			return append(elementOf(pathOf(e.Source, loops)), attributes...)
 		}
 	}

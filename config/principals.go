@@ -170,7 +170,10 @@ func readActivity(b *block, principal string, activity Activity, team *Team) []s
 				`Use a whole name, or a prefix that ends in *, such as "orders.*". ACLs have no other patterns.`, at)
 			return nil
 		}
-		if !checkResource(b, team, acl.Resource, at) || b.loader.budget.Spend(costOf(acl, team)) != nil {
+		if !checkResource(b, team, acl.Resource, at) {
+			return nil
+		}
+		if b.loader.budget.Spend(costOf(acl, team)) != nil {
 			return nil
 		}
 		acls = append(acls, acl)

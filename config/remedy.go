@@ -24,10 +24,12 @@ func (d *Desired) FitRemedy(r diag.Remedy) diag.Remedy {
 	for _, block := range blocks {
 		text, header := string(block.Range().SliceBytes(file.Bytes)), string(block.DefRange().SliceBytes(file.Bytes))
 		body := strings.TrimSpace(r.Declare[block.OpenBraceRange.End.Byte:block.CloseBraceRange.Start.Byte])
-		switch at := sourceOfBlock(d, block); {
-		case at.File != "" && len(blocks) == 1:
+		at := sourceOfBlock(d, block)
+		exists := at.File != ""
+		switch {
+		case exists && len(blocks) == 1:
 			r.In, text = header+" ("+at.Place()+")", body
-		case at.File != "":
+		case exists:
 			existing = append(existing, header+" ("+at.Place()+")")
 		case (block.Type == "broker" || block.Type == "defaults") && len(d.Identities) > 1:
 			text = fmt.Sprintf("%s {\n  clusters = [%q]\n  %s\n}", header, d.Cluster.Name, body)

@@ -164,7 +164,11 @@ const hiddenDetail = "The reason is not shown because it could reveal a secret."
 
 // withoutSecrets removes the values and details from the diagnostics of an expression that can see secrets.
 func (l *loader) withoutSecrets(diags hcl.Diagnostics, e hclsyntax.Expression, in scope) hcl.Diagnostics {
-	if len(diags) == 0 || (in.secrets != allSecrets && len(callsOf(e, "env")) == 0) {
+	if len(diags) == 0 {
+		return diags
+	}
+	canSeeSecrets := in.secrets == allSecrets || len(callsOf(e, "env")) > 0
+	if !canSeeSecrets {
 		return diags
 	}
 	out := make(hcl.Diagnostics, len(diags))
@@ -193,6 +197,7 @@ func (l *loader) namesOnlyItsInput(d *hcl.Diagnostic) bool {
 	}
 	public, isText := l.plainText(call.Args[0])
 	actual, _ := call.Args[0].Value(d.EvalContext)
+	// If the argument has another value with secrets than without, the error would show a secret.
 	return isText && public == budget.TextOf(actual) && len(callsOf(call.Args[0], "file")) == 0
 }
 

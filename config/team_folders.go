@@ -51,6 +51,7 @@ func (l *loader) readTeamFolder(d *Desired, team *Team, hidden map[string]bool) 
 		l.Set.Add(problem) // Unlike l.add, this does not charge the top folder's budget.
 	}
 	d.Principals = append(d.Principals, folder.principals...)
+	// The caller changes the declarations, so it gets copies of those in the cache.
 	return lists.Map(folder.topics, func(t *declaration) *declaration { return new(*t) })
 }
 
@@ -164,7 +165,9 @@ func (l *loader) addTeamFiles(team *Team) (names []string) {
 func (l *loader) checkTeamFolder(folder string) {
 	refuse := func(names []string, summary, detail string) {
 		i := slices.IndexFunc(names, func(name string) bool {
-			return strings.HasPrefix(name, folder) || strings.HasPrefix(folder, strings.TrimSuffix(name, "/")+"/")
+			isInFolder := strings.HasPrefix(name, folder)
+			containsFolder := strings.HasPrefix(folder, strings.TrimSuffix(name, "/")+"/")
+			return isInFolder || containsFolder
 		})
 		if i >= 0 {
 			l.isIncomplete = true

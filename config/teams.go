@@ -45,6 +45,7 @@ func (t *Team) OwnsTopic(name string) bool {
 func (t *Team) owns(r state.Resource) bool {
 	name, isPrefix := r.Prefix()
 	matches := slices.ContainsFunc(t.Topics, func(glob string) bool {
+		// A prefix covers names with any ending, so the glob must allow any ending, too.
 		return wildcard.Match(glob, name) && (!isPrefix || strings.HasSuffix(glob, "*"))
 	})
 	ownableKinds := []state.ResourceKind{state.OnTopic, state.OnGroup, state.OnTransactionalID}

@@ -84,7 +84,8 @@ func (c *topicCheck) checkValues() {
 		value, ok := c.Config[key]
 		return value, ok
 	}
-	for _, conflict := range state.ConfigConflicts(declared, false) {
+	const wasTiered = false // The files do not say what the topic was like before.
+	for _, conflict := range state.ConfigConflicts(declared, wasTiered) {
 		c.fail("invalid_config_value", "config."+conflict.Key, conflict.Problem, "%s", conflict.Advice)
 	}
 }

@@ -35,6 +35,7 @@ func readConfig(original *block) (configs map[string]configValue, keysKnown bool
 	b := *original
 	b.lines = map[string]diag.Source{} // Topic.Lines gets an entry for each config key, but none for these two attributes.
 	read(&b, "config", &configs, b.asConfigs)
+	// An attribute that is set, but yields no map, has an error.
 	keysKnown = configs != nil || !b.isSet("config")
 	if configs == nil {
 		configs = map[string]configValue{}
@@ -109,7 +110,8 @@ func (b *block) keyPlaces(e hclsyntax.Expression) map[string]hcl.Range {
 // warnings.
 func (b *block) configText(key string, v cty.Value, at hcl.Range) (text string, invalid bool) {
 	info, known := topicconfig.KnownKey(key)
-	if !known && !topicconfig.IsVendorKey(key) && b.loader.budget.Spend(len(key)*budget.SuggestionCost) != nil {
+	needsSuggestion := !known && !topicconfig.IsVendorKey(key)
+	if needsSuggestion && b.loader.budget.Spend(len(key)*budget.SuggestionCost) != nil {
 		return "", true
 	}
 	given, err := asConfigText(v)

@@ -98,7 +98,7 @@ func (d *Desired) sortTopics() {
 func (l *loader) readTopic(t *declaration, d *Desired) {
 	own := readLayers(t.block)
 	if l.budget.Spend(comparisonCost(&own.Settings)) != nil {
-		own = &layer{}
+		own = &layer{} // The lists are too long to check. The exhausted budget is reported later.
 	}
 	matches := d.patternsOf(t.name)
 

@@ -30,8 +30,9 @@ func UnusedEdits(base, head *Loaded) (warnings []diag.Diagnostic) {
 			values := overriddenEverywhere(b, head.Desired)
 			for _, path := range slices.Sorted(maps.Keys(values)) {
 				at := values[path].Range()
-				old := earlier[headerOf(b)]
-				isEdited := old != nil && !old[[2]string{path, string(at.SliceBytes(after))}]
+				old := earlier[headerOf(b)] // It is nil for a new block.
+				pathAndText := [2]string{path, string(at.SliceBytes(after))}
+				isEdited := old != nil && !old[pathAndText]
 				if !isEdited {
 					continue
 				}

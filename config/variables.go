@@ -74,11 +74,12 @@ func (l *loader) readVariables() {
 		v := l.variables[name]
 		v.input = inputs[name]
 		switch {
-		case v.sensitive:
+		case v.sensitive: // See readSensitiveVariables.
 		case v.input == nil && v.defaultExpr == nil && l.isForOtherClusters(v):
 			v.unset = true
 		case l.isOutsideOfCommit(v):
-			if inCommit := l.evaluateOutsideOfCommit(v); v.defaultExpr != nil {
+			inCommit := l.evaluateOutsideOfCommit(v)
+			if v.defaultExpr != nil {
 				values[name] = inCommit
 			}
 		default:
@@ -145,10 +146,11 @@ func (l *loader) evaluateOutsideOfCommit(v *variable) (inCommit cty.Value) {
 	}
 	defer l.budget.SetAside()()
 	isUsed := slices.ContainsFunc(l.blocks["cluster"], v.isUsedBy)
+	canStayUnknown := v.input == nil && l.options.Offline // Nothing connects, so a missing value is no error.
 	switch {
 	case v.input != nil && !isUsed:
 		l.add(outsideOfCommit(v, v.at))
-	case isUsed && (v.input != nil || !l.options.Offline):
+	case isUsed && !canStayUnknown:
 		l.evaluateVariable(v)
 	}
 	return inCommit
@@ -326,11 +328,8 @@ func (l *loader) evaluateInput(v *variable, in *input) cty.Value {
 		l.reportBudget(at)
 		return cty.DynamicVal
 	}
-	if err == nil && v.defaults != nil && !value.IsNull() {
-		value = v.defaults.Apply(value)
-	}
 	if err == nil {
-		value, err = convert.Convert(value, wanted)
+		value, err = convert.Convert(v.withAttributeDefaults(value), wanted)
 	}
 	if err == nil {
 		return value
@@ -342,6 +341,14 @@ func (l *loader) evaluateInput(v *variable, in *input) cty.Value {
 	detail = strings.TrimSuffix(detail, ".") + "."
 	l.add(diag.ErrorAt("invalid_variable", "Invalid value for variable "+phrase.Quote(v.name), detail, at))
 	return cty.DynamicVal
+}
+
+// withAttributeDefaults fills in the optional attributes that a value lacks.
+func (v *variable) withAttributeDefaults(value cty.Value) cty.Value {
+	if v.defaults == nil || value.IsNull() {
+		return value
+	}
+	return v.defaults.Apply(value)
 }
 
 // textType returns the type that a value from -var or the environment is converted to. It is the declared

@@ -85,8 +85,9 @@ func runApply(c *cli.Context) error {
 		return endRefused(c, a.Plan, err)
 	}
 	reportErr := writeReport(c, a.Plan, a.Result, a.Notes, a.Unapplied)
-	showedErrors := file == "" && !c.Bool("resume") // See showNewPlan.
-	code := codeAfterWrites(c, a.Exit, printResult(c, a.Result, showedErrors), a.Unrecorded, a.Unapplied, reportErr)
+	showedErrors := file == "" && !c.Bool("resume") // Only a new plan is shown with its errors, by showNewPlan.
+	printErr := printResult(c, a.Result, showedErrors)
+	code := codeAfterWrites(c, a.Exit, printErr, a.Unrecorded, a.Unapplied, reportErr)
 	if a.Result.Exit == apply.ExitRefused {
 		return exit(code)
 	}
@@ -157,6 +158,7 @@ func showNewPlan(c *cli.Context, p *plans.Plan, notes merge.Notes) error {
 // otherwise still show the success of an earlier run. The plan can be nil.
 func endRefused(c *cli.Context, p *plans.Plan, reason error) error {
 	printError(c.App, reason)
+	// A bare ErrShown points to errors "above", which the report does not have.
 	if errors.Is(reason, diag.ErrShown) && !errors.As(reason, new(*diag.Failure)) {
 		reason = fail("Cannot read the configuration or the cluster", "The log of this run has the errors.")
 	}

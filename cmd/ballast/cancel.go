@@ -54,11 +54,11 @@ func runCancel(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	printed := render.CancelResult(c.App.Writer, result, textOptions(c))
-	cancelled, err := cluster.MarkCancelledChanges(context.WithoutCancel(c.Context))
-	listed := render.CancelledChanges(c.App.ErrWriter, cancelled, textOptions(c))
+	printErr := render.CancelResult(c.App.Writer, result, textOptions(c))
+	cancelled, markErr := cluster.MarkCancelledChanges(context.WithoutCancel(c.Context))
+	listErr := render.CancelledChanges(c.App.ErrWriter, cancelled, textOptions(c))
 	cluster.WarnOfReturningLeaders(c.Context, result.Canceled)
-	result.Exit = codeAfterWrites(c, result.Exit, printed, err, listed)
+	result.Exit = codeAfterWrites(c, result.Exit, printErr, markErr, listErr)
 	return exitWithResult(c, result.Exit, result)
 }
 
@@ -83,7 +83,9 @@ func confirmCancel(c *cli.Context, cluster *workflow.Cluster) error {
 	}
 	dirMoves := plans.LogDirMovesInFlight(snap)
 	if len(moves)+len(dirMoves) == 0 {
-		if holder != nil || holderErr != nil || c.Duration("lock-timeout") > 0 {
+		// Moves can still start before this command gets the lock.
+		mayStopRun := holder != nil || holderErr != nil || c.Duration("lock-timeout") > 0
+		if mayStopRun {
 			return confirm(c, "No move is in progress. "+
 				"Stop the run that holds the lock, and cancel any moves that it starts in the meantime?")
 		}

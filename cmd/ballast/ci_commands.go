@@ -20,12 +20,20 @@ func withoutCICommands(stream io.Writer) io.Writer { return &commandFilter{strea
 type commandFilter struct {
 	stream io.Writer
 	mutex  sync.Mutex
-	// colons is 0 while the line has only spaces, and 1 if exactly one colon has followed them. Otherwise it
-	// is -1.
-	colons int
+	// line says how much of "::" the line begins with.
+	line lineStart
 	// hashes counts consecutive "#" characters, up to 2. It stays at 2 while only lowercase letters follow.
 	hashes int
 }
+
+// lineStart describes the part of a line that has been written.
+type lineStart int
+
+const (
+	onlySpaces lineStart = iota
+	spacesAndColon
+	otherText
+)
 
 // Write implements io.Writer.
 func (f *commandFilter) Write(text []byte) (int, error) {
@@ -50,21 +58,26 @@ func (f *commandFilter) Write(text []byte) (int, error) {
 
 // endsMarker takes the next byte, and reports whether it completes a marker.
 func (f *commandFilter) endsMarker(c byte) bool {
-	ends := (c == ':' && f.colons == 1) || (c == '[' && f.hashes == 2)
+	endsColons := c == ':' && f.line == spacesAndColon
+	endsHashes := c == '[' && f.hashes == 2
+
 	couldBeSpace := c <= ' ' || c > unicode.MaxASCII
+	isIndent := f.line == onlySpaces && couldBeSpace
 	switch {
 	case c == '\n' || c == '\r':
-		f.colons = 0
-	case f.colons == 0 && c == ':':
-		f.colons = 1
-	case f.colons != 0 || !couldBeSpace:
-		f.colons = -1
+		f.line = onlySpaces
+	case f.line == onlySpaces && c == ':':
+		f.line = spacesAndColon
+	case !isIndent:
+		f.line = otherText
 	}
+
+	isLetterAfterHashes := f.hashes == 2 && 'a' <= c && c <= 'z' // As in "##vso[".
 	switch {
 	case c == '#':
 		f.hashes = min(f.hashes+1, 2)
-	case f.hashes < 2 || c < 'a' || c > 'z':
+	case !isLetterAfterHashes:
 		f.hashes = 0
 	}
-	return ends
+	return endsColons || endsHashes
 }

@@ -57,17 +57,19 @@ func runDrift(c *cli.Context) error {
 		}
 		return exit(exitError)
 	}
-	err := printDocument(c, r, render.Drift)
-	if err := errors.Join(err, writeMetrics(c, r, err == nil)); err != nil {
+	printErr := printDocument(c, r, render.Drift)
+	printed := printErr == nil
+	if err := errors.Join(printErr, writeMetrics(c, r, printed)); err != nil {
 		return err
 	}
-	othersCount := c.String("include") != "" && len(r.Transient)+len(r.Leftovers)+len(r.Pending) > 0
+	includesTransient := c.String("include") != ""
+	hasTransient := len(r.Transient)+len(r.Leftovers)+len(r.Pending) > 0
 	switch {
 	case r.Failed():
 		return exit(exitError)
-	case r.Errored || r.Drifted || othersCount:
+	case r.Errored || r.Drifted || (includesTransient && hasTransient):
 		return exit(exitChanges)
-	case c.String("include") != "" && r.MayHideTransient():
+	case includesTransient && r.MayHideTransient():
 		return fail("It is unknown whether there are temporary differences",
 			"Parts of the cluster could not be read. See the warnings.")
 	}

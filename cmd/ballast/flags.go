@@ -94,7 +94,10 @@ func (d *duration) String() string {
 // withCheck makes a flag refuse the values for which check returns an error.
 func withCheck(f *cli.StringFlag, check func(string) error) cli.Flag {
 	f.Action = func(_ *cli.Context, text string) error {
-		if err := check(text); text != "" && err != nil {
+		if text == "" {
+			return nil
+		}
+		if err := check(text); err != nil {
 			return fail("Invalid -"+f.Name+" "+strconv.Quote(text), "%v", err)
 		}
 		return nil
@@ -162,7 +165,9 @@ func fullFlag() cli.Flag { return boolFlag("full", "show full lists and tables")
 func jsonFlag() cli.Flag {
 	f := boolFlag("json", "print JSON")
 	f.Action = func(c *cli.Context, on bool) error {
-		if format := c.String("format"); on && format != "" && format != formatJSON {
+		format := c.String("format")
+		asksForOtherFormat := format != "" && format != formatJSON
+		if on && asksForOtherFormat {
 			return fail("-json and -format "+strconv.Quote(format)+" cannot be used together", "Leave out one of them.")
 		}
 		return nil
@@ -243,6 +248,7 @@ func targets(c *cli.Context) []string {
 	var all []string
 	for _, value := range c.StringSlice("target") {
 		for target := range strings.Lines(nextTarget.ReplaceAllString(value, "\n$1")) {
+			// A target with a colon can name a principal, whose commas and spaces separate nothing.
 			if strings.Contains(target, ":") {
 				all = append(all, strings.TrimSpace(target))
 			} else {

@@ -39,7 +39,8 @@ func findSection(name string) (docs.Section, bool) {
 
 // showSection prints a section, and names the sections below it.
 func showSection(c *cli.Context, section docs.Section) error {
-	below := lists.Filter(sectionNames()[1:], func(name string) bool {
+	blocks := sectionNames()[1:] // The first section is "language" itself.
+	below := lists.Filter(blocks, func(name string) bool {
 		return section.Name == "language" || strings.HasPrefix(name, section.Name+".")
 	})
 	text := section.Markdown

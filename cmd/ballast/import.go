@@ -60,18 +60,7 @@ func runImport(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	counts := render.NonEmpty(phrase.Count(r.Topics, "topic"), render.CountIfAny("%s", r.Principals, "principal"))
-	for _, kind := range state.ValueKinds {
-		if n := r.Values[kind.Block]; n > 0 && kind.IsSingle {
-			counts = append(counts, "the "+kind.Noun)
-		} else if n > 0 {
-			counts = append(counts, phrase.Count(n, kind.Block))
-		}
-	}
-	if r.Topics == 0 && len(counts) > 1 {
-		counts = counts[1:]
-	}
-	blocks, files := english.WordSeries(counts, "and"), phrase.Count(len(r.Files), "file")
+	blocks, files := importedBlocks(r.Topics, r.Principals, r.Values), phrase.Count(len(r.Files), "file")
 	done := fmt.Sprintf("Imported %s into %s.", blocks, files)
 	if o.Update {
 		done = fmt.Sprintf("Updated %s in %s.", blocks, files)
@@ -88,4 +77,21 @@ func runImport(c *cli.Context) error {
 	}
 	printNotice(c, "%s\nNext: `%s`, which %s.", done, in.Suggest("plan"), next)
 	return nil
+}
+
+// importedBlocks counts the blocks that were written, such as "3 topics and 1 quota". The map has the number of
+// blocks of plain values, by block type.
+func importedBlocks(topics, principals int, values map[string]int) string {
+	counts := render.NonEmpty(render.CountIfAny("%s", topics, "topic"), render.CountIfAny("%s", principals, "principal"))
+	for _, kind := range state.ValueKinds {
+		if n := values[kind.Block]; n > 0 && kind.IsSingle {
+			counts = append(counts, "the "+kind.Noun)
+		} else if n > 0 {
+			counts = append(counts, phrase.Count(n, kind.Block))
+		}
+	}
+	if len(counts) == 0 {
+		return phrase.Count(0, "topic")
+	}
+	return english.WordSeries(counts, "and")
 }

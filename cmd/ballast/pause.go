@@ -76,16 +76,16 @@ func runPause(c *cli.Context) error {
 		return err
 	}
 	// An urgent run must not wait for the lock while this command reads the disks.
-	released := cluster.Journal.Close()
+	closeErr := cluster.Journal.Close()
 	localJournal := ""
 	if cluster.Config.Journal.Backend != config.KafkaJournal || c.String("local-journal") != "" {
 		localJournal = cluster.Journal.Name()
 	}
-	printed := render.PauseResult(c.App.Writer, result, localJournal, textOptions(c))
+	printErr := render.PauseResult(c.App.Writer, result, localJournal, textOptions(c))
 	if !lacksController {
 		cluster.WarnOfUnguardedDisks(c.Context, length)
 	}
-	result.Exit = codeAfterWrites(c, result.Exit, released, printed)
+	result.Exit = codeAfterWrites(c, result.Exit, closeErr, printErr)
 	return exitWithResult(c, result.Exit, result)
 }
 

@@ -55,7 +55,8 @@ func runInterruptibly[T any](
 		return result, diag.Interrupted()
 	}
 	go func() {
-		for _, react := range []func(){events.Interrupted, cancel} {
+		onFirstSignal, onSecondSignal := events.Interrupted, cancel
+		for _, react := range []func(){onFirstSignal, onSecondSignal} {
 			select {
 			case <-signals:
 				react()

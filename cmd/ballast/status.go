@@ -65,20 +65,30 @@ func runStatus(c *cli.Context) error {
 	if c.Bool("watch") {
 		return watchStatus(c, from)
 	}
-	r, err := status.Read(c.Context, from, nil)
-	if err == nil && len(r.Moves) > 0 {
-		if err = sleep(c.Context, rateWindow); err == nil {
-			r, err = status.Read(c.Context, from, r)
-		}
-	}
+	r, err := readWithRates(c, from)
 	if err != nil {
 		return workflow.ReadError(c.Context, err)
 	}
-	if err := printStatus(c, r); err != nil || !r.NoBrokerAnswers {
+	if err := printStatus(c, r); err != nil {
 		return err
+	}
+	if !r.NoBrokerAnswers {
+		return nil
 	}
 	return fail("No broker answers at its advertised address",
 		"The report has only what the bootstrap address returns. Its warnings name each address, the cause and what to try.")
+}
+
+// readWithRates reads the status. If moves are in progress, it reads again after rateWindow, to measure their speed.
+func readWithRates(c *cli.Context, from status.Source) (*status.Report, error) {
+	first, err := status.Read(c.Context, from, nil)
+	if err != nil || len(first.Moves) == 0 {
+		return first, err
+	}
+	if err := sleep(c.Context, rateWindow); err != nil {
+		return nil, err
+	}
+	return status.Read(c.Context, from, first)
 }
 
 // savedStatus prints the status of the file of -snapshot.

@@ -52,11 +52,15 @@ func readNoColor(app *cli.App, args []string) (rest []string) {
 	for i, arg := range args {
 		name, text, _ := strings.Cut(arg, "=")
 		value, err := strconv.ParseBool(cmp.Or(text, "true"))
-		isFlag := (name == "-no-color" || name == "--no-color") && err == nil && !slices.Contains(args[:i], "--")
+		isNoColor := name == "-no-color" || name == "--no-color"
+		flagsHaveEnded := slices.Contains(args[:i], "--")
+		isFlag := isNoColor && err == nil && !flagsHaveEnded
 		if isFlag {
 			isOn = value
 		}
-		if followsCommand := len(rest) > 1; !isFlag || followsCommand {
+		precedesCommand := len(rest) <= 1 // So far, rest has at most the program's name.
+		isRemoved := isFlag && precedesCommand
+		if !isRemoved {
 			rest = append(rest, arg)
 		}
 	}

@@ -31,7 +31,8 @@ func Group(all []Diagnostic) (groups []Similar) {
 		first := alike[0]
 		rest := lists.Filter(alike, func(d Diagnostic) bool { return d.Topic != first.Topic })
 		others := lists.SortedUnique(lists.Map(rest, func(d Diagnostic) string { return d.Topic }))
-		isGroup := 1+len(others) >= minTopicsInGroup || (len(others) > 0 && keyOf(first).line != Source{})
+		sharesLine := len(others) > 0 && keyOf(first).line != Source{}
+		isGroup := 1+len(others) >= minTopicsInGroup || sharesLine
 		for _, d := range alike {
 			if !isGroup || d.Topic == first.Topic {
 				groups = append(groups, Similar{Diagnostic: d})
@@ -40,7 +41,7 @@ func Group(all []Diagnostic) (groups []Similar) {
 		if isGroup {
 			last := &groups[len(groups)-1]
 			last.Others = others
-			if len(lists.GroupBy(alike, exactKey)) > 1 {
+			if textsDiffer := len(lists.GroupBy(alike, exactKey)) > 1; textsDiffer {
 				last.Plural = keyOf(first).plural
 			}
 		}
@@ -69,7 +70,8 @@ func groupKeys(all []Diagnostic) func(Diagnostic) groupKey {
 	}
 	return func(d Diagnostic) groupKey {
 		key := looseKey(d)
-		if members[key] == 1 || (d.Severity == SeverityError && len(texts[key]) <= maxDifferentErrors) {
+		isOneOfFewErrors := d.Severity == SeverityError && len(texts[key]) <= maxDifferentErrors
+		if members[key] == 1 || isOneOfFewErrors {
 			return exactKey(d)
 		}
 		return key
@@ -89,8 +91,11 @@ func exactKey(d Diagnostic) groupKey {
 // looseKey is like exactKey, without the parts that can differ within a group.
 func looseKey(d Diagnostic) groupKey {
 	key := exactKey(d)
-	switch code := Lookup(d.Code); {
-	case d.Topic == "":
+	if d.Topic == "" {
+		return key
+	}
+	code := Lookup(d.Code)
+	switch {
 	case d.Severity == SeverityError:
 		key.summary, key.detail, key.plural = "", "", "have errors of this kind"
 	case code.Plural != "":

@@ -58,7 +58,11 @@ func (r Remedy) Lines(width int) (lines []string) {
 	}
 	label := r.Purpose
 	if r.Declare != "" {
-		add(label+strings.TrimSuffix(", declare this in "+r.In, " this in ")+":", r.Declare)
+		instruction := ", declare"
+		if r.In != "" {
+			instruction += " this in " + r.In
+		}
+		add(label+instruction+":", r.Declare)
 		label = "Then run"
 	}
 	if len(r.First) > 0 {

@@ -69,7 +69,9 @@ func (f *File) correction(line int) string {
 		return ""
 	}
 	// HCL accepts an identifier as a label, so that is not the mistake.
-	if m := unquotedLabel.FindSubmatch(f.line(line)); m != nil && !identifier.Match(m[0]) && f.isPrintable(line) {
+	m := unquotedLabel.FindSubmatch(f.line(line))
+	lacksQuotes := m != nil && !identifier.Match(m[0])
+	if lacksQuotes && f.isPrintable(line) {
 		return fmt.Sprintf("Put the label in double quotes: %s %q {", m[1], m[2])
 	}
 	// The parser reports a missing equals sign only when it reaches a key of the map, so search a few lines back.

@@ -104,6 +104,7 @@ func (n *nesting) add(t hclsyntax.TokenType) {
 		}
 	case hclsyntax.TokenIdent, hclsyntax.TokenNumberLit, hclsyntax.TokenQuotedLit, hclsyntax.TokenStringLit,
 		hclsyntax.TokenComment, hclsyntax.TokenEqual, hclsyntax.TokenEOF:
+		// These tokens nest nothing. Any other counts as an operator.
 	default:
 		n.top.operators++
 		n.depth++

@@ -96,12 +96,14 @@ func (f *File) blockLimits() (offsets []int) {
 	tokens, _ := hclsyntax.LexConfig(f.Src, f.Name, hcl.InitialPos) // The file is known to have errors.
 	comments := slices.DeleteFunc(tokens, func(t hclsyntax.Token) bool { return !bytes.HasPrefix(t.Bytes, []byte("/*")) })
 	for _, m := range blockLimit.FindAllIndex(f.Src, -1) {
-		switch {
-		case slices.ContainsFunc(comments, func(t hclsyntax.Token) bool { return t.Range.ContainsOffset(m[0]) }):
-		case f.Src[m[0]] == '}':
-			offsets = append(offsets, m[1])
-		default:
-			offsets = append(offsets, m[0])
+		start, end := m[0], m[1]
+		if slices.ContainsFunc(comments, func(t hclsyntax.Token) bool { return t.Range.ContainsOffset(start) }) {
+			continue
+		}
+		if closesBlock := f.Src[start] == '}'; closesBlock {
+			offsets = append(offsets, end)
+		} else {
+			offsets = append(offsets, start)
 		}
 	}
 	return append(offsets, len(f.Src))

@@ -264,10 +264,11 @@ func (s *Subfolders) add(dir Dir, folder string) {
 		s.Skipped = append(s.Skipped, folder+"/")
 	}
 	for _, e := range entries {
-		switch name := path.Join(folder, e.Name); {
+		name := path.Join(folder, e.Name)
+		switch {
 		case strings.EqualFold(e.Name, ".gitattributes"): // Some file systems ignore case.
 			s.Attributes = append(s.Attributes, name)
-		case strings.HasPrefix(e.Name, "."):
+		case strings.HasPrefix(e.Name, "."): // Hidden entries are ignored.
 		case e.Type == fs.ModeSymlink:
 			s.Links = append(s.Links, name)
 		case e.Type == Submodule:

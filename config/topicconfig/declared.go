@@ -143,8 +143,10 @@ func WithUnit(key, value string) string {
 	n, err := strconv.ParseInt(value, 10, 64)
 	t := kafkaKeys[key].Type
 	isInteger := t == state.TypeInt || t == state.TypeLong
+	if err != nil || !isInteger {
+		return value
+	}
 	switch {
-	case err != nil || !isInteger:
 	case strings.HasSuffix(key, ".bytes"):
 		return units.FormatBytes(n, minBareBytes)
 	case strings.HasSuffix(key, ".ms"):

@@ -59,7 +59,8 @@ func checkValid(key state.TopicConfig, value string) error {
 	}
 	n, err := strconv.ParseFloat(value, 64)
 	hasRange := valid.Min != valid.Max
-	outOfRange := err != nil || n < cmp.Or(valid.MinBefore4, valid.Min) || n > valid.Max
+	minOfAnyRelease := cmp.Or(valid.MinBefore4, valid.Min)
+	outOfRange := err != nil || n < minOfAnyRelease || n > valid.Max
 	if !hasRange || !outOfRange || value == valid.Also {
 		return nil
 	}

@@ -11,10 +11,11 @@ import (
 // uses.
 func InParallel(n int, do func(i int)) {
 	var taken atomic.Int64
+	takeNext := func() int { return int(taken.Add(1)) - 1 }
 	var workers sync.WaitGroup
 	for range min(n, runtime.GOMAXPROCS(0)) {
 		workers.Go(func() {
-			for i := int(taken.Add(1)) - 1; i < n; i = int(taken.Add(1)) - 1 {
+			for i := takeNext(); i < n; i = takeNext() {
 				do(i)
 			}
 		})

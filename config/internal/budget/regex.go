@@ -59,7 +59,8 @@ func (b *Budget) SpendOnRegex(call RegexCall, args []cty.Value) error {
 	}
 	size := programSize(parsed)
 	const capturesPerStep = 8 // Each step copies the positions of all groups.
-	search := 1 + size*(1+parsed.MaxCap()/capturesPerStep)*len(text)/stepsPerUnit
+	stepsPerByte := size * (1 + parsed.MaxCap()/capturesPerStep)
+	search := 1 + stepsPerByte*len(text)/stepsPerUnit
 	if err := b.Spend(size*instructionCost + search); err != nil || !call.findsAll {
 		return err
 	}
@@ -67,7 +68,8 @@ func (b *Budget) SpendOnRegex(call RegexCall, args []cty.Value) error {
 	perMatch := 2*search + ExpressionCost*(1+parsed.MaxCap())
 	if len(args) > 2 {
 		replacement := TextOf(args[2])
-		perMatch += (len(replacement) + strings.Count(replacement, "$")*len(text)) / BytesPerUnit
+		expandedBytes := strings.Count(replacement, "$") * len(text) // Each reference to a group can repeat the whole text.
+		perMatch += (len(replacement) + expandedBytes) / BytesPerUnit
 	}
 	compiled, err := regexp.Compile(pattern)
 	if err != nil {

@@ -36,8 +36,10 @@ func (s *valueSize) add(v cty.Value, depth int) error {
 		return nil
 	case v.Type() == cty.Number:
 		s.conversion += numberCost
-		if n := v.AsBigFloat(); !n.IsInt() || n.MantExp(nil) > 64 {
-			s.conversion += fractionCost + 2*max(n.MantExp(nil), -n.MantExp(nil))
+		n := v.AsBigFloat()
+		binaryExponent := n.MantExp(nil)
+		if !n.IsInt() || binaryExponent > 64 {
+			s.conversion += fractionCost + 2*max(binaryExponent, -binaryExponent)
 		}
 		return checkMagnitude(v)
 	case !v.CanIterateElements():
@@ -84,7 +86,9 @@ func UnificationCost(v cty.Value) int {
 		types = t.TupleElementTypes()
 	}
 	const comparisonsPerUnit = 4
-	return len(types) * max(0, len(slices.CompactFunc(slices.Clone(types), cty.Type.Equals))-1) / comparisonsPerUnit
+	runsOfOneType := len(slices.CompactFunc(slices.Clone(types), cty.Type.Equals))
+	typeChanges := max(0, runsOfOneType-1)
+	return len(types) * typeChanges / comparisonsPerUnit
 }
 
 // MaxDigits limits the digits of a number, and its exponent.

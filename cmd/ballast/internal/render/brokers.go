@@ -35,7 +35,10 @@ func concernsBrokers(p *plans.Plan) bool {
 // change most, and adds a line with the highest usage of any broker.
 func writeBrokers(t *layout.Writer, p *plans.Plan) {
 	list := slices.DeleteFunc(slices.Clone(p.Brokers), isUnaffected)
-	if !p.MovesReplicasOrLeaders() || len(list) == 0 || !(t.Full || concernsBrokers(p)) {
+	if !p.MovesReplicasOrLeaders() || len(list) == 0 {
+		return
+	}
+	if !t.Full && !concernsBrokers(p) {
 		return
 	}
 	shown := highest(list, t.ShownCount(len(list), layout.FoldBrokers), relativeChange)
@@ -143,11 +146,12 @@ func (m measure) text(u state.Usage) string {
 	if v == nil {
 		return "unknown"
 	}
+	const roundsToZero, roundsToTen = 0.05, 9.95
 	mark := approximately(m.isTraffic && u.Approximate)
 	switch {
-	case !m.isTraffic || *v == 0 || *v >= 9.95:
+	case !m.isTraffic || *v == 0 || *v >= roundsToTen: // Only low rates need a decimal place.
 		return fmt.Sprintf("%s%.0f", mark, *v)
-	case *v < 0.05:
+	case *v < roundsToZero:
 		return "<0.1"
 	}
 	return fmt.Sprintf("%s%.1f", mark, *v)

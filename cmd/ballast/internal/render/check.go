@@ -28,7 +28,8 @@ func Check(w io.Writer, r *check.Report, o layout.Options) error {
 			t.Wrapped("", fmt.Sprintf("The busiest would be broker %d, which would send %s.", p.Broker, perSecond(p.NetworkOut)))
 			t.Blank()
 		}
-		switch stops := len(r.Without) > 0; {
+		stops := len(r.Without) > 0
+		switch {
 		case r.Removable:
 			t.Paragraph(layout.Green, "Safe to restart or remove "+phrase.Brokers(r.Without)+".")
 		case r.OK && stops:

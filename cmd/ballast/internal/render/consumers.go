@@ -36,7 +36,7 @@ func Consumers(w io.Writer, d *consumers.Document, o layout.Options) error {
 			writeNotice(t, n)
 		}
 		switch {
-		case len(d.Groups) > 0:
+		case len(d.Groups) > 0: // The groups follow below.
 		case d.Plan == "":
 			t.Line("No consumer groups found that ballast has permission to see.")
 		case len(d.Topics) > 0:
@@ -55,7 +55,9 @@ func ConsumersMarkdown(w io.Writer, d *consumers.Document) error {
 	if err := Consumers(&text, d, layout.Options{Width: 120}); err != nil {
 		return err
 	}
-	_, err := io.WriteString(w, "### Consumer groups\n\n"+layout.Fenced("text", text.String(), layout.MarkdownLimit-100))
+	const roomForHeading = 100
+	block := layout.Fenced("text", text.String(), layout.MarkdownLimit-roomForHeading)
+	_, err := io.WriteString(w, "### Consumer groups\n\n"+block)
 	return err
 }
 

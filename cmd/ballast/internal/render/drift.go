@@ -55,7 +55,8 @@ func writeStandingRisks(t *layout.Writer, list []diag.Diagnostic) {
 	}
 	warnings := phrase.Count(len(diag.Group(list)), "warning")
 	line := "Not shown: " + warnings + " unrelated to drift. See " + t.Mention(phrase.StatusCommand)
-	if slices.ContainsFunc(list, func(d diag.Diagnostic) bool { return diag.Needs(d.Code)&diag.ACLs != 0 }) {
+	needsACLs := func(d diag.Diagnostic) bool { return diag.Needs(d.Code)&diag.ACLs != 0 }
+	if slices.ContainsFunc(list, needsACLs) {
 		line += ". To see the warnings about ACLs as well, use -full" // status reads no ACLs.
 	}
 	t.Line("%s.", line)

@@ -54,20 +54,14 @@ func (v *Events) Event(e event.Event) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	isProgress := e.Kind == event.Progressed
-	colour, isImportant := eventColours[e.Kind]
-	switch {
-	case isProgress && v.Bar:
+	if isProgress && v.Bar {
 		v.moveBar(e)
 		return
-	case isProgress && !v.isProgressDue(e):
+	}
+	if !v.admit(e) {
 		return
-	case v.Quiet && !isImportant:
-		return
-	case e.Kind == event.ThrottleSet && !v.showsThrottle():
-		return
-	case isRoutine(e) && !v.showsRoutine(e):
-		return
-	case !isProgress:
+	}
+	if !isProgress {
 		// After any other line, the next progress event is written at once.
 		v.lastProgress = time.Time{}
 	}
@@ -90,9 +84,25 @@ func (v *Events) Event(e event.Event) {
 		message, blockers = v.waiting(e)
 	default:
 	}
-	v.line(e.At, colour, message)
+	v.line(e.At, eventColours[e.Kind], message)
 	fmt.Fprint(v.w, blockers)
 	_ = layout.Write(v.w, v.Options, func(t *layout.Writer) { t.Remedies("            ", e.Remedies...) })
+}
+
+// admit reports whether an event gets a line, and counts it toward the limits of its kind.
+func (v *Events) admit(e event.Event) bool {
+	_, isImportant := eventColours[e.Kind]
+	switch {
+	case e.Kind == event.Progressed && !v.isProgressDue(e):
+		return false
+	case v.Quiet && !isImportant:
+		return false
+	case e.Kind == event.ThrottleSet && !v.showsThrottle():
+		return false
+	case isRoutine(e):
+		return v.showsRoutine(e)
+	}
+	return true
 }
 
 // line writes a line with its time, above the bar.
@@ -201,7 +211,7 @@ func writeBlockers(t *layout.Writer, indent string, list []event.Blocker) {
 		}
 		t.Wrapped(indent, line)
 		if i+1 < n && advice(reasons[i+1][0]) == advice(blockers[0]) {
-			continue
+			continue // Neighbours with the same advice get it once, below the last of them.
 		}
 		if do := blockers[0].Do; do != "" {
 			t.Line("%s  %s", indent, do)
@@ -257,7 +267,8 @@ func (v *Events) clear() {
 // isProgressDue reports whether to write progress now: every 5 seconds, and less often the
 // longer a run takes.
 func (v *Events) isProgressDue(e event.Event) bool {
-	interval := max(5*time.Second, time.Duration(e.Progress.Elapsed/20*float64(time.Second)))
+	twentiethOfRun := time.Duration(e.Progress.Elapsed / 20 * float64(time.Second))
+	interval := max(5*time.Second, twentiethOfRun)
 	if !v.lastProgress.IsZero() && e.At.Sub(v.lastProgress) < interval {
 		return false
 	}
@@ -289,7 +300,9 @@ func barWords(p *event.Progress, width int) string {
 	}
 	var words string
 	for _, part := range NonEmpty(parts...) {
-		if longer := strings.Join(NonEmpty(words, part), ", "); words == "" || layout.Width(longer) <= width {
+		longer := strings.Join(NonEmpty(words, part), ", ")
+		isFirst := words == ""
+		if isFirst || layout.Width(longer) <= width {
 			words = longer
 		}
 	}
@@ -309,7 +322,8 @@ func (v *Events) moveBar(e event.Event) {
 		return
 	}
 	// On a narrow terminal, the bar shrinks to leave room for the text.
-	barWidth := max(10, min(30, v.LineWidth()-120))
+	const narrowest, widest, roomForText = 10, 30, 120
+	barWidth := max(narrowest, min(widest, v.LineWidth()-roomForText))
 	if v.bar == nil || v.bar.GetMax64() != total {
 		v.clear()
 		v.bar = progressbar.NewOptions64(total,

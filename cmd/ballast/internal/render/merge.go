@@ -79,6 +79,7 @@ func keyLines(o layout.Options, keys []plans.KeyChange) []changeLine {
 		if len(alike) > 1 {
 			line += "; the same for " + phrase.NounAndList("topic", "%q", lists.Map(alike[1:], topicOfKey))
 		}
+		// A loss replaces the sign at the start of the line with "-".
 		if k.Loss != "" && k.Field == plans.FieldConsent {
 			line = "-" + line[1:] + "; lets a pending change delete " + k.Loss
 		} else if k.Loss != "" {
@@ -94,6 +95,7 @@ func keyLines(o layout.Options, keys []plans.KeyChange) []changeLine {
 	return lines
 }
 
+// isQuiet reports whether a change has a low risk: it revokes nothing, deletes nothing and has no conflict.
 func isQuiet(k *plans.KeyChange) bool { return !k.Revokes() && k.Loss == "" && k.Conflict == "" }
 
 func topicOfKey(k plans.KeyChange) string {
@@ -106,7 +108,9 @@ func topicOfKey(k plans.KeyChange) string {
 func groupAlike(o layout.Options, keys []plans.KeyChange) [][]plans.KeyChange {
 	const minShared = 6
 	withoutTopic := func(k plans.KeyChange) plans.KeyChange {
-		if _, isTopic := k.Address.Topic(); isTopic && isQuiet(&k) && k.Field != plans.FieldExists && !o.Full {
+		_, isTopic := k.Address.Topic()
+		isTopicSetting := isTopic && k.Field != plans.FieldExists
+		if isTopicSetting && isQuiet(&k) && !o.Full {
 			k.Address = ""
 		}
 		return k
@@ -157,7 +161,9 @@ func keyLine(k *plans.KeyChange) string {
 // the diff of changed blocks already shows them.
 func shownKeys(p *plans.Plan) []plans.KeyChange {
 	return slices.DeleteFunc(slices.Clone(p.ReviewedKeys()), func(k plans.KeyChange) bool {
-		return k.Key == plans.ThrottleKey || (k.Key == plans.BalanceKey && k.Before != k.After)
+		// If the balance block is the same and only runs again, the diff does not show it.
+		editsBalanceBlock := k.Key == plans.BalanceKey && k.Before != k.After
+		return k.Key == plans.ThrottleKey || editsBalanceBlock
 	})
 }
 

@@ -97,7 +97,8 @@ func othersSentence(g diag.Similar) string {
 // otherTopicNames lists the other topics of a merged notice. It shortens a long list, unless the topics lose
 // data.
 func otherTopicNames(d diag.Diagnostic, topics []string) string {
-	return layout.Options{Full: severityClass(d) == "loss"}.List(collapseSequences(topics))
+	losesData := severityClass(d) == "loss"
+	return layout.Options{Full: losesData}.List(collapseSequences(topics))
 }
 
 // writeNotice writes an error or a warning, with its source line and its advice.

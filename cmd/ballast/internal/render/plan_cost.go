@@ -178,7 +178,8 @@ func takeoverWords(p *plans.Plan) string {
 		sentences = append(sentences, sentence)
 	}
 	for _, b := range p.Brokers {
-		if b.LiftsCordon && b.Cordons == nil {
+		keepsCordon := b.Cordons == nil
+		if b.LiftsCordon && keepsCordon {
 			sentence := fmt.Sprintf("Apply lifts the cordon of broker %d while leaders move, and then restores it", b.ID)
 			sentences = append(sentences, sentence)
 		}
@@ -188,38 +189,41 @@ func takeoverWords(p *plans.Plan) string {
 
 // stepsWords counts what the steps do, in the order in which they begin.
 func stepsWords(steps []plans.Step) string {
-	var parts []string
-	for _, list := range lists.GroupBy(steps, func(s plans.Step) [2]string {
+	kindAndNoun := func(s plans.Step) [2]string {
 		noun, _ := subjectOf(s)
 		return [2]string{string(s.Kind), noun}
-	}) {
-		var partitions int
-		var noun string
-		names := map[string]bool{}
-		for _, s := range list {
-			partitions += len(s.Moves) + len(s.LogDirMoves)
-			kind, name := subjectOf(s)
-			noun = kind
-			names[name] = true
-		}
-		things := phrase.Count(len(names), noun)
-		if kind := list[0].Kind; kind == plans.Reassign || kind == plans.ElectLeaders || kind == plans.Demote {
-			things = phrase.Count(partitions, "partition")
-		}
-		if list[0].Kind == plans.MoveLogDir {
-			things = phrase.Count(partitions, "replica")
-		}
-		// A block without a label exists only once, so it needs no count.
-		if list[0].Kind == plans.SetValues && names[""] {
-			things = noun
-		}
-		verb := stepVerbs[list[0].Kind]
-		if list[0].Kind == plans.Reassign && !slices.ContainsFunc(list, startsMove) {
+	}
+	var parts []string
+	for _, alike := range lists.GroupBy(steps, kindAndNoun) {
+		verb := stepVerbs[alike[0].Kind]
+		if alike[0].Kind == plans.Reassign && !slices.ContainsFunc(alike, startsMove) {
 			verb = "finish moving"
 		}
-		parts = append(parts, verb+" "+things)
+		parts = append(parts, verb+" "+countSubjects(alike))
 	}
 	return strings.Join(parts, ", ")
+}
+
+// countSubjects counts what some steps change, such as "3 topics". The steps must have the same kind and noun.
+func countSubjects(alike []plans.Step) string {
+	moves := 0
+	names := map[string]bool{}
+	for _, s := range alike {
+		moves += len(s.Moves) + len(s.LogDirMoves)
+		_, name := subjectOf(s)
+		names[name] = true
+	}
+	kind := alike[0].Kind
+	noun, _ := subjectOf(alike[0])
+	switch {
+	case kind == plans.Reassign, kind == plans.ElectLeaders, kind == plans.Demote:
+		return phrase.Count(moves, "partition")
+	case kind == plans.MoveLogDir:
+		return phrase.Count(moves, "replica")
+	case kind == plans.SetValues && names[""]: // A block without a label exists only once, so it needs no count.
+		return noun
+	}
+	return phrase.Count(len(names), noun)
 }
 
 // startsMove reports whether a step has a move that is not in progress yet.
@@ -258,7 +262,7 @@ func timeWords(e plans.Estimate, a config.Apply) string {
 			formatSeconds(e.Seconds), phrase.Count(e.UnknownSizes, "partition"))
 	}
 	switch {
-	case e.Bytes == 0:
+	case e.Bytes == 0: // Nothing is copied, so the rate does not matter.
 	case a.BytesPerSecond > 0:
 		s += " at " + perSecond(a.BytesPerSecond) + " per broker"
 	default:

@@ -12,13 +12,14 @@ import (
 
 // HTML writes a plan as one web page.
 func HTML(w io.Writer, p *plans.Plan) error {
+	const isFull = true // A page has room for all facts.
 	v := page{
 		Verdict: heading(p),
-		Summary: summary(p, true),
+		Summary: summary(p, includingWork),
 		Cluster: cmp.Or(p.Cluster.Name, p.Cluster.ID, "no cluster"),
 		Taken:   timestamp(p.Cluster.TakenAt),
 		Footer:  p.Tool + ", plan " + p.Digest + ", cluster " + quoteIfNeeded(p.Cluster.ID),
-		Facts:   costFacts(p, true),
+		Facts:   costFacts(p, isFull),
 		Notices: notices(p),
 		Access:  accessTable(p),
 	}

@@ -55,7 +55,8 @@ func Markdown(w io.Writer, p *plans.Plan, now time.Time) error {
 		b.line("**Brokers:** %s\n", layout.Raw(strings.ReplaceAll(words, "~", `\~`)))
 	}
 	b.notices(diag.Group(allNotices(p)))
-	b.line("%s.\n", truncateMessage(summary(p, p.Review == nil)))
+	withWork := p.Review == nil // A review lists the work below each change.
+	b.line("%s.\n", truncateMessage(summary(p, withWork)))
 	if words := outsideWords(p, layout.Options{}); words != "" {
 		b.line("%s\n", words)
 	}
@@ -70,7 +71,9 @@ func Markdown(w io.Writer, p *plans.Plan, now time.Time) error {
 		if err := textWithGrants(&details, &rest, grants, layout.Options{Width: 120}); err != nil {
 			return err
 		}
-		b.WriteString(layout.Fenced("text", details.String(), layout.MarkdownLimit-b.Len()-len(foot)-100) + "\n")
+		const margin = 100 // It covers the fence's language and line breaks.
+		room := layout.MarkdownLimit - b.Len() - len(foot) - margin
+		b.WriteString(layout.Fenced("text", details.String(), room) + "\n")
 	}
 	_, err := io.WriteString(w, b.String()+foot)
 	return err

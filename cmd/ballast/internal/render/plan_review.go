@@ -90,8 +90,9 @@ func writeReview(t *layout.Writer, p *plans.Plan) {
 	if blocks := changedBlocks(p); len(blocks) > 0 {
 		t.Line("%s", t.Paint(layout.Bold, "This merge changes ballast's own settings:"))
 		t.Blank()
+		styleOfSign := map[byte]layout.Style{'+': layout.Green, '-': layout.Red, ' ': layout.Plain}
 		for _, line := range blockDiff(blocks) {
-			t.Line("  %s", t.Paint(map[byte]layout.Style{'+': layout.Green, '-': layout.Red, ' ': layout.Plain}[line[0]], line))
+			t.Line("  %s", t.Paint(styleOfSign[line[0]], line))
 		}
 		t.Blank()
 	}
@@ -181,7 +182,6 @@ func reviewWarningWords(p *plans.Plan) (words []string) {
 // causeWords describes the declarations that cause a plan's changes, such as "drain broker 4" and "create 3
 // topics".
 func causeWords(p *plans.Plan) []string {
-	type cause struct{ verb, noun, name string }
 	topicVerbs := map[plans.Action]string{plans.Create: "create", plans.Update: "change", plans.Delete: "delete"}
 	work := p.Work()
 	drains := p.Drains()
@@ -217,18 +217,28 @@ func causeWords(p *plans.Plan) []string {
 			causes = append(causes, cause{verb: "stop managing", noun: "topic", name: d.Topic})
 		}
 	}
-	var groups []string
+	return append(groupCauses(causes, p.Summary.TopicsUpdate), words...)
+}
+
+// cause is a declaration that causes changes, in words such as "drain", "broker" and "4".
+type cause struct{ verb, noun, name string }
+
+// groupCauses describes the causes with the same verb and noun together. changedTopics is the number of topics that
+// the whole plan changes.
+func groupCauses(causes []cause, changedTopics int) (groups []string) {
 	for _, alike := range lists.GroupBy(causes, func(c cause) string { return c.verb + c.noun }) {
-		objects := phrase.Count(len(alike), alike[0].noun)
+		first := alike[0]
+		changesTopics := first.verb == "change" && first.noun == "topic"
+		objects := phrase.Count(len(alike), first.noun)
 		if len(alike) == 1 {
-			objects = alike[0].noun + " " + shorten(alike[0].name, 40)
-		} else if first := alike[0]; first.verb == "change" && first.noun == "topic" && len(alike) < p.Summary.TopicsUpdate {
+			objects = first.noun + " " + shorten(first.name, 40)
+		} else if changesTopics && len(alike) < changedTopics {
 			// Other causes change more topics, and a second count would contradict the summary.
 			objects = "topics such as " + shorten(first.name, 40)
 		}
-		groups = append(groups, alike[0].verb+" "+objects)
+		groups = append(groups, first.verb+" "+objects)
 	}
-	return append(groups, words...)
+	return groups
 }
 
 // isDead reports whether an address is that of a dead broker whose replicas the plan rebuilds.

@@ -28,6 +28,9 @@ func heading(p *plans.Plan) string {
 	return strings.ToUpper(words[:1]) + words[1:]
 }
 
+// includingWork is a value for the parameter withWork.
+const includingWork = true
+
 // summary returns the last line of a plan: its changes, and how many errors it has. withWork adds the copies and
 // other work on topics, for a view that does not show them elsewhere.
 func summary(p *plans.Plan, withWork bool) string {
@@ -45,7 +48,7 @@ func summary(p *plans.Plan, withWork bool) string {
 		line = "Plan: no lost replica can be repaired now. Read the warning about disk space."
 	case slices.ContainsFunc(p.ReviewedKeys(), func(k plans.KeyChange) bool { return k.Loss != "" }):
 		line = "Plan: " + keyWords(shownKeys(p)) + ". The merge can delete data."
-	case len(shownKeys(p)) > 0 && p.Cluster.TakenAt == "":
+	case len(shownKeys(p)) > 0 && p.Cluster.TakenAt == "": // No cluster was read.
 		line = "Plan: " + keyWords(shownKeys(p)) + "."
 	case len(shownKeys(p)) > 0:
 		line = "Plan: no changes to the cluster, which already matched when it was read. " +
@@ -88,24 +91,13 @@ func outlook(p *plans.Plan) string {
 }
 
 // Changes sums up a plan: how many topics it creates, changes and deletes, and what else it does.
-func Changes(p *plans.Plan) string { return totals(p, true) }
+func Changes(p *plans.Plan) string { return totals(p, includingWork) }
 
 func totals(p *plans.Plan, withWork bool) string {
 	s := p.Summary
 	line := fmt.Sprintf("%s to create, %s to change, %s to delete.",
 		humanize.Comma(int64(s.TopicsCreate)), humanize.Comma(int64(s.TopicsUpdate)), humanize.Comma(int64(s.TopicsDelete)))
-	losing := map[string]bool{}
-	for _, c := range lists.Filter(p.Changes, deletesData) {
-		losing[c.Topic] = true
-	}
-	for _, c := range p.Values {
-		for _, v := range c.Values {
-			for _, lost := range v.Losses {
-				maps.Copy(losing, lists.Set(lost.Topics))
-			}
-		}
-	}
-	does := NonEmpty(CountIfAny("deletes data from %s", len(losing), "topic"))
+	does := NonEmpty(CountIfAny("deletes data from %s", countTopicsLosingData(p), "topic"))
 	if withWork {
 		does = append(does, workWords(s, " ("+copySizeWords(p)+")")...)
 		does = append(does, NonEmpty(CountIfAny("reorders the followers of %s", reorderings(p), "partition"))...)
@@ -130,6 +122,22 @@ func totals(p *plans.Plan, withWork bool) string {
 		line += " It " + english.WordSeries(does, "and") + "."
 	}
 	return line
+}
+
+// countTopicsLosingData counts the topics that lose records, by their own change or by that of a broker default.
+func countTopicsLosingData(p *plans.Plan) int {
+	losing := map[string]bool{}
+	for _, c := range lists.Filter(p.Changes, deletesData) {
+		losing[c.Topic] = true
+	}
+	for _, c := range p.Values {
+		for _, v := range c.Values {
+			for _, lost := range v.Losses {
+				maps.Copy(losing, lists.Set(lost.Topics))
+			}
+		}
+	}
+	return len(losing)
 }
 
 // workWords describes the work on existing topics. The argument size is a suffix with the size of all copies,

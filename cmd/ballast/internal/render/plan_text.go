@@ -47,12 +47,13 @@ func textWithGrants(w io.Writer, p *plans.Plan, grants []accessList, o layout.Op
 		}
 		byTopic := noticesByTopic(p)
 		for _, c := range list[:destructive] {
-			writeChange(t, c, lists.Filter(byTopic[c.Topic], isLossOfChange), false)
+			const showsTotal = false
+			writeChange(t, c, lists.Filter(byTopic[c.Topic], isLossOfChange), showsTotal)
 		}
-		writeValues(t, p, true)
+		writeValues(t, p, losingValues)
 		if !o.Quiet {
 			writeAccess(t, grants, t.Paint(layout.Green, "+"))
-			writeValues(t, p, false)
+			writeValues(t, p, harmlessValues)
 			writeChanges(t, list[destructive:])
 			if n := onlyReordered(p); n > 0 && len(list) > 0 && !o.Full {
 				t.Line("  … %s with only a new order of followers", more(n, "topic"))
@@ -71,7 +72,8 @@ func textWithGrants(w io.Writer, p *plans.Plan, grants []accessList, o layout.Op
 		if p.Errored {
 			style = layout.Red
 		}
-		t.Line("%s", t.Paint(style, summary(p, o.Quiet || o.Full)))
+		withWork := o.Quiet || o.Full
+		t.Line("%s", t.Paint(style, summary(p, withWork)))
 	})
 }
 
@@ -145,9 +147,9 @@ func writeHeading(t *layout.Writer, alike ...plans.Change) {
 	t.Line("  %s %s %s%s", t.Paint(s.colour, s.sign), t.Paint(layout.Bold, topics), s.verb, t.Paint(layout.Dim, place))
 }
 
-// writeChange writes the change of one topic in detail. In a large plan, it adds the total size of the topic's
-// copies.
-func writeChange(t *layout.Writer, c plans.Change, losses []diag.Diagnostic, isLargePlan bool) {
+// writeChange writes the change of one topic in detail. With showsTotal, which is for a large plan, it adds the
+// total size of the topic's copies.
+func writeChange(t *layout.Writer, c plans.Change, losses []diag.Diagnostic, showsTotal bool) {
 	writeHeading(t, c)
 	for _, d := range losses {
 		t.Painted(layout.BoldRed, "      ", "      ", strings.TrimSpace(d.Effect+". This cannot be undone. "+d.Detail))
@@ -166,7 +168,7 @@ func writeChange(t *layout.Writer, c plans.Change, losses []diag.Diagnostic, isL
 	if c.InEffect != "" {
 		t.Wrapped("        ", inEffectWords(c.InEffect))
 	}
-	if bytes := copiedBytes(c.Assignments); bytes > 0 && len(c.Assignments) > 1 && isLargePlan {
+	if bytes := copiedBytes(c.Assignments); bytes > 0 && len(c.Assignments) > 1 && showsTotal {
 		t.Line("      copies %s in total", phrase.Bytes(bytes))
 	}
 	writeAssignments(t, c)

@@ -40,6 +40,12 @@ func valueEffectWords(v *plans.ValueEdit) string {
 
 func inEffectWords(limits string) string { return "in effect: " + limits }
 
+// These are the values of the parameter losing of writeValues.
+const (
+	losingValues   = true
+	harmlessValues = false
+)
+
 // writeValues writes the changed values. If the argument losing is true, it writes only the changes that
 // delete records. Otherwise it writes only the other changes.
 func writeValues(t *layout.Writer, p *plans.Plan, losing bool) {

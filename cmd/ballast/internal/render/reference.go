@@ -34,7 +34,7 @@ func Reference(w io.Writer, title, markdown string, o layout.Options) error {
 				t.Blank()
 			case inExample:
 				t.Verbatim("    %s", line)
-			case strings.HasPrefix(line, "|-"):
+			case strings.HasPrefix(line, "|-"): // The rule below a table's header is left out.
 			case strings.HasPrefix(line, "|") && header == nil:
 				header = cellsOf(line)
 			case strings.HasPrefix(line, "|"):

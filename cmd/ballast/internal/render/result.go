@@ -28,6 +28,7 @@ import (
 func Result(w io.Writer, r apply.Result, o layout.Options) error {
 	return layout.Write(w, o, func(t *layout.Writer) {
 		done := countWords(r.Counts)
+		onlyAwaitedMoves := r.Moves.Done > 0 && len(r.Applied) == 0 && r.Already == plans.Summary{}
 		switch {
 		case r.Exit != apply.ExitDone && !r.Finished:
 			writeStopped(t, r)
@@ -37,7 +38,7 @@ func Result(w io.Writer, r apply.Result, o layout.Options) error {
 			t.Paragraph(layout.Yellow, "Incomplete: this run can change nothing more.")
 		case done != "":
 			t.Paragraph(layout.Green, "Done in "+runTime(r)+": "+done+".")
-		case r.Moves.Done > 0 && len(r.Applied) == 0 && r.Already == plans.Summary{}:
+		case onlyAwaitedMoves:
 			t.Paragraph(layout.Green, "Done in "+runTime(r)+": "+phrase.Count(r.Moves.Done, "earlier move")+" finished.")
 		case len(r.Applied) > 0:
 			t.Paragraph(layout.Green, "Done.")
@@ -233,7 +234,7 @@ func writeNextCommands(t *layout.Writer, r apply.Result) {
 		t.Blank()
 	}
 	switch {
-	case !r.CanResume:
+	case !r.CanResume: // There is nothing to continue.
 	case r.JournalLost:
 		t.Command("To check the lock", phrase.StatusCommand)
 		t.Command("If no run holds the lock", phrase.ResumeCommand)
@@ -311,6 +312,7 @@ func writeNotDone(t *layout.Writer, title string, items []apply.Left, shown map[
 			line += ": " + l.Why
 		}
 		t.Wrapped("    - ", line)
+		// Neighbours with the same remedies get them once, below the last of them.
 		if i+1 == n || diag.Text("", items[i+1].Remedies) != diag.Text("", l.Remedies) {
 			t.Remedies("      ", l.Remedies...)
 		}

@@ -127,7 +127,9 @@ func changedRules(k *plans.KeyChange) (words []string) {
 		return nil
 	}
 	before, after := ruleAttributes(k.Before), ruleAttributes(k.After)
-	for _, name := range lists.SortedUnique(slices.AppendSeq(slices.Collect(maps.Keys(before)), maps.Keys(after))) {
+	either := maps.Clone(before)
+	maps.Copy(either, after)
+	for _, name := range slices.Sorted(maps.Keys(either)) {
 		if before[name] != after[name] {
 			from, to := cmp.Or(before[name], "unset"), cmp.Or(after[name], "unset")
 			words = append(words, fmt.Sprintf("%s.%s: %s -> %s", k.Field, name, from, to))

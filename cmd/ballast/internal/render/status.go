@@ -20,12 +20,14 @@ import (
 // Status writes the result of `ballast status` for a terminal. Failures come first. The progress of an apply and the
 // other problems follow.
 func Status(w io.Writer, d *status.Report, o layout.Options) error {
-	return writeStatus(w, d, o, false)
+	const progressLast = false
+	return writeStatus(w, d, o, progressLast)
 }
 
 // StatusScreen is like Status for a screen that is redrawn. The progress comes last, so it stays in view.
 func StatusScreen(w io.Writer, d *status.Report, o layout.Options) error {
-	return writeStatus(w, d, o, true)
+	const progressLast = true
+	return writeStatus(w, d, o, progressLast)
 }
 
 func writeStatus(w io.Writer, d *status.Report, o layout.Options, progressLast bool) error {
@@ -139,6 +141,7 @@ func paceNotices(p *status.Progress, o layout.Options) (out []diag.Diagnostic) {
 // partitions.
 func findingNotices(d *status.Report, o layout.Options) []diag.Diagnostic {
 	if !o.Full {
+		// If there are causes, writeCauses has already summed up their symptoms.
 		isShown := func(f diag.Diagnostic) bool { return d.Causes == 0 || !isSymptom(f) }
 		return MergeSimilar(lists.Filter(d.Findings[d.Causes:], isShown))
 	}
@@ -167,11 +170,12 @@ func journalNotices(d *status.Report, o layout.Options) (out []diag.Diagnostic) 
 		warn("An apply has not finished, and may still be running")
 	} else if d.Unfinished && d.Holder == nil && d.Pause == nil {
 		summary := "An apply stopped before it finished" + strings.TrimSuffix(": "+d.Note, ": ")
-		warn(summary)
-		out[len(out)-1].Remedies = []diag.Remedy{
+		stopped := newNotice(diag.SeverityWarning, summary)
+		stopped.Remedies = []diag.Remedy{
 			{Purpose: "To continue", Command: d.Next, Continues: true},
 			{Purpose: "To cancel its moves", Command: phrase.CancelCommand},
 		}
+		out = append(out, stopped)
 	}
 	if n := len(d.HeldMinISR); n > 0 {
 		warn("An apply has lowered min.insync.replicas of "+phrase.Count(n, "topic")+" for a copy",

@@ -44,7 +44,8 @@ func throttleTable(o layout.Options, r *status.Report) layout.Table {
 		}
 		for _, same := range values {
 			value := ThrottleValue(same[0].Name, same[0].Value)
-			if entries := strings.Count(same[0].Value, ":"); entries > 2 && !o.Full {
+			entries := strings.Count(same[0].Value, ":") // A list of replicas has entries of the form PARTITION:BROKER.
+			if entries > 2 && !o.Full {
 				value = phrase.Count(entries, "replica")
 			}
 			describe(value, same)
@@ -56,7 +57,7 @@ func throttleTable(o layout.Options, r *status.Report) layout.Table {
 // throttledResources names the brokers or topics that have a throttle, or counts them.
 func throttledResources(o layout.Options, same []temporary.Throttle) string {
 	switch {
-	case o.ShownCount(len(same), 1) == len(same):
+	case o.ShownCount(len(same), 1) == len(same): // They are few enough to name.
 		return phrase.Fold(same, len(same), func(t temporary.Throttle) string { return Resource(t.Resource) })
 	case same[0].Resource.Type == state.TopicResource:
 		return phrase.Count(len(same), "topic")

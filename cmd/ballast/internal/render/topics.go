@@ -88,18 +88,19 @@ func writeTopicDetails(t *layout.Writer, d *topics.Details) {
 // every listed topic appear once in the returned notes, instead of in each row.
 func topicTable(o layout.Options, list []topics.Topic) (t layout.Table, notes []string) {
 	type row = topics.Topic
+	var always func(row) bool // A column without a condition is always shown.
 	add := func(c layout.Column, shown func(row) bool, cell func(row) any) {
 		if shown == nil || slices.ContainsFunc(list, shown) {
 			layout.AddColumn(&t, list, c, cell)
 		}
 	}
-	add(layout.Left("topic"), nil, func(r row) any { return quoteIfNeeded(r.Name) })
+	add(layout.Left("topic"), always, func(r row) any { return quoteIfNeeded(r.Name) })
 	add(layout.Left("team").Optional(1),
 		func(r row) bool { return r.Team != "" },
 		func(r row) any { return quoteIfNeeded(r.Team) })
-	add(layout.Right("partitions").Optional(2), nil, func(r row) any { return r.Partitions })
-	add(layout.Right("replicas").Optional(3), nil, func(r row) any { return r.ReplicationFactor })
-	add(layout.Right("size"), nil, func(r row) any { return sizeWords(r.Bytes) })
+	add(layout.Right("partitions").Optional(2), always, func(r row) any { return r.Partitions })
+	add(layout.Right("replicas").Optional(3), always, func(r row) any { return r.ReplicationFactor })
+	add(layout.Right("size"), always, func(r row) any { return sizeWords(r.Bytes) })
 	add(layout.Right("remote"), func(r row) bool { return r.Tiered }, remoteCell)
 	add(layout.Right("writes"),
 		func(r row) bool { return r.Writes != nil },
@@ -137,9 +138,10 @@ func commonPrincipals(list []topics.Topic, of func(topics.Topic) []string) []str
 	if len(list) < 2 {
 		return nil
 	}
-	return slices.DeleteFunc(slices.Clone(of(list[0])), func(p string) bool {
-		return slices.ContainsFunc(list, func(t topics.Topic) bool { return !slices.Contains(of(t), p) })
-	})
+	isMissingSomewhere := func(principal string) bool {
+		return slices.ContainsFunc(list, func(t topics.Topic) bool { return !slices.Contains(of(t), principal) })
+	}
+	return slices.DeleteFunc(slices.Clone(of(list[0])), isMissingSomewhere)
 }
 
 // cellOf formats a list for a table cell. It returns "unknown" for nil, and "-" for an empty list.
@@ -155,7 +157,8 @@ func remoteCell(t topics.Topic) any {
 	if !t.Tiered {
 		return "-"
 	}
-	return approximately(t.RemoteBytes != nil && *t.RemoteBytes > 0) + sizeWords(t.RemoteBytes)
+	isEstimate := t.RemoteBytes != nil && *t.RemoteBytes > 0
+	return approximately(isEstimate) + sizeWords(t.RemoteBytes)
 }
 
 func rateOrUnknown(bytes *int64, isApproximate bool) string {

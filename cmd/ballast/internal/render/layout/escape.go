@@ -38,11 +38,11 @@ func FormatEscaped(escape func(string) string, format string, args []any) string
 // HTML, mentions, issue references or links.
 func EscapeMarkdown(text string) string {
 	text = phrase.OneLine(strings.ReplaceAll(text, "\n", " "))
-	link := strings.Contains(strings.ToLower(text), "www.")
+	couldBecomeLink := strings.Contains(strings.ToLower(text), "www.")
 	var b strings.Builder
 	for _, r := range text {
 		isText := unicode.IsLetter(r) || unicode.IsDigit(r) || r > unicode.MaxASCII
-		isHarmless := strings.ContainsRune(" -,()/%?;'+", r) || (r == '.' && !link)
+		isHarmless := strings.ContainsRune(" -,()/%?;'+", r) || (r == '.' && !couldBecomeLink)
 		if isText || isHarmless {
 			b.WriteRune(r)
 		} else {

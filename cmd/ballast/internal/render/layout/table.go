@@ -100,7 +100,8 @@ func (t *Writer) Table(indent string, x Table) {
 		t.Line("%s%s", indent, t.Paint(Bold, line(heads)))
 	}
 	for _, row := range cells {
-		t.row(indent+line(row), row[shown[len(shown)-1]])
+		lastColumn := shown[len(shown)-1]
+		t.row(indent+line(row), row[lastColumn])
 	}
 	if len(hidden) > 0 {
 		names := strings.Join(slices.Compact(hidden), ", ")
@@ -117,7 +118,9 @@ func (t *Writer) row(line, lastCell string) {
 		t.Line("%s", Raw(line))
 		return
 	}
-	t.Painted(Style(styles.FindString(lastCell)), Raw(start), strings.Repeat(" ", Width(start)), Uncoloured(lastCell))
+	cellStyle := Style(styles.FindString(lastCell))
+	indent := strings.Repeat(" ", Width(start))
+	t.Painted(cellStyle, Raw(start), indent, Uncoloured(lastCell))
 }
 
 // fitColumns returns the indexes of the columns that fit into a width, and the titles of the others.
