@@ -101,6 +101,7 @@ func accessInScope(d *config.Desired, s *state.Snapshot, scope plans.Scope) []*c
 		return slices.DeleteFunc(all, func(a *config.Access) bool { return !scope.Has(plans.AccessAddress(a.Grantee)) })
 	}
 	isOutside := func(acl state.ACL) bool {
+		// The key of an absent_principal block brings that principal's ALLOW rules into the scope.
 		goesWithPrincipal := !acl.Deny && scope.HasKey(plans.AbsentKey(acl.Principal)) && config.CanDeclare(acl)
 		return !scope.HasKey(plans.ACLKey(acl)) && !goesWithPrincipal
 	}

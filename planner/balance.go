@@ -81,7 +81,8 @@ func balanceGoal(c *clusterModel, shortfall *findings.Balance) *placement.Balanc
 	// Network has two measures, and only the first one with unknown rates is recorded.
 	recorded := map[config.Measure]bool{}
 	for _, m := range measures {
-		if !block.Uses(m.declared) || (m.declared == config.ByDisk && len(shortfall.UnknownCapacity) > 0) {
+		lacksCapacities := m.declared == config.ByDisk && len(shortfall.UnknownCapacity) > 0
+		if !block.Uses(m.declared) || lacksCapacities {
 			continue
 		}
 		unmeasured, all := unmeasuredPartitions(c.snapshot, m.Measure)

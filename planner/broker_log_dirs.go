@@ -34,10 +34,11 @@ func (b *brokerModel) closeLogDirs(blocks config.LogDirs) {
 		}
 		dir.Cordoned = true
 		b.emptiedDirs = append(b.emptiedDirs, dir.Path)
+		hasOpenDir := slices.ContainsFunc(b.LogDirs, state.LogDir.AcceptsReplicas)
 		// Until it restarts, a broker never copies a partition that it had in a failed log dir. Once those
 		// partitions are rebuilt elsewhere, nothing shows which they were. So the whole broker gets no new
 		// replicas.
-		b.noNewReplicas = b.noNewReplicas || dir.Offline || !slices.ContainsFunc(b.LogDirs, state.LogDir.AcceptsReplicas)
+		b.noNewReplicas = b.noNewReplicas || dir.Offline || !hasOpenDir
 	}
 }
 

@@ -11,6 +11,7 @@ import (
 func addUsage(c *clusterModel, after *state.Snapshot, p *plans.Plan) *state.DiskForecast {
 	live := c.snapshot
 	networkBefore, networkAfter := live.NetworkUsage(live), live.NetworkUsage(after)
+	// The forecast without the plan still counts the moves in flight as ended.
 	without := state.NewDiskForecast(live, newReplay(live, c.topology).snapshot(), c.declared.DiskOf)
 	with := state.NewDiskForecast(live, after, c.declared.DiskOf)
 	for i := range p.Brokers {
@@ -28,7 +29,9 @@ func addUsage(c *clusterModel, after *state.Snapshot, p *plans.Plan) *state.Disk
 			if row.BytesIn > 0 {
 				written = disk.WrittenIn(p.Estimate.Duration())
 			}
-			row.Peak.DiskPercent = disk.Percent(max(before+row.Peak.Bytes-row.Before.Bytes, disk.Planned) + written)
+			peakGrowth := row.Peak.Bytes - row.Before.Bytes
+			peak := max(before+peakGrowth, disk.Planned)
+			row.Peak.DiskPercent = disk.Percent(peak + written)
 			row.After.DiskPercent = disk.Percent(disk.Planned + written)
 		}
 	}

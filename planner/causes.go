@@ -100,7 +100,7 @@ func causeInFlight(c *clusterModel, t *topicModel, p *state.Partition, ours bool
 	after := t.after[p.ID]
 	onlyDemotes := state.SameSet(p.Target(), after) && demotionOf(c, t, p, after) != nil
 	if !onlyDemotes && !slices.Equal(p.Target(), after) {
-		return ""
+		return "" // The plan wants another list than the move leads to.
 	}
 	onlyReplaces := len(p.Adding) == len(p.Removing)
 	for _, id := range p.Removing {
@@ -135,7 +135,8 @@ func reasonsFor(c *clusterModel, t *topicModel, p *state.Partition, before, afte
 	pinned := t.want != nil && t.want.Replicas.Pin[p.ID] != nil
 	balanced, byBalance := t.balanced[p.ID]
 	sameBrokers := len(added)+len(removed) == 0
-	reordered := sameBrokers || (slices.Contains(after, before[0]) && after[0] != before[0])
+	preferredMovesBack := slices.Contains(after, before[0]) && after[0] != before[0]
+	reordered := sameBrokers || preferredMovesBack
 	forBalance := balanced.Copies > 0 || (byBalance && sameBrokers)
 
 	// A pin, a drain, a disallowed broker or the balance block explains most replaced replicas. Any other replacement
@@ -159,7 +160,8 @@ func reasonsFor(c *clusterModel, t *topicModel, p *state.Partition, before, afte
 		}
 	}
 	addIf(promotedBy(c.topology, t, p, after) != nil, plans.ReasonPromotion)
-	if onlyFollowers := sameBrokers && before[0] == after[0]; onlyFollowers && !pinned && p.Leader == after[0] {
+	onlyReordersFollowers := sameBrokers && before[0] == after[0] && p.Leader == after[0]
+	if onlyReordersFollowers && !pinned {
 		return append(reasons, plans.ReasonFailover)
 	}
 	addIf(pinned, plans.ReasonPin)

@@ -138,7 +138,8 @@ func newAssignment(
 	}
 	if slices.Equal(before, after) {
 		a.Reasons = append(a.Reasons, plans.ReasonLeader)
-		return a, (p.InFlight() && a.Interim != nil) || needsElection(c.topology, t, p)
+		demotesDuringMove := p.InFlight() && a.Interim != nil
+		return a, demotesDuringMove || needsElection(c.topology, t, p)
 	}
 	if a.OnlyCancels() && a.Copies() > 0 {
 		a.Bytes = new(int64(0)) // The move is only cancelled, so the old replicas still have the data.

@@ -73,7 +73,9 @@ func (r configResolver) changes(t *topicModel) []plans.ConfigChange {
 			now, known = r.inheritance.Inherited(key)
 		}
 		same := known && topicconfig.SameValue(key, now.Value, value)
-		set.Pins = same && now.Source != state.SourceTopic
+		isInherited := now.Source != state.SourceTopic
+		// A value that the topic only inherits still needs its override, or it would follow a new default.
+		set.Pins = same && isInherited
 		if !same || set.Pins {
 			out = append(out, set)
 		}

@@ -43,8 +43,10 @@ func Undeclared(d *config.Desired, p *plans.Plan) string {
 			declaresDrain := block.Drain || block.Undrain
 			return block.ID == b.ID && declaresDrain && block.Drain == *b.Cordons
 		}
+		// Apply may lift and restore a cordon only for a declared drain.
 		claimsDrain := (b.KeepsCordon || b.LiftsCordon) && !d.DeclaredBroker(b.ID).Drain
-		if claimsDrain || (b.Cordons != nil && !slices.ContainsFunc(d.Brokers, asksForIt)) {
+		isUndeclaredChange := b.Cordons != nil && !slices.ContainsFunc(d.Brokers, asksForIt)
+		if claimsDrain || isUndeclaredChange {
 			return fmt.Sprintf("changes the cordon of broker %d", b.ID)
 		}
 	}
@@ -71,7 +73,8 @@ func snapshotBefore(p *plans.Plan) *state.Snapshot {
 // undeclaredChange says what a change does that the configuration does not ask for, or returns "". The caller
 // appends the topic to these words.
 func undeclaredChange(c *clusterModel, t *topicModel, change *plans.Change) string {
-	if change.Hosted != c.config.Cluster.Hosted && (change.Partitions != nil || len(change.Assignments) > 0) {
+	changesPartitions := change.Partitions != nil || len(change.Assignments) > 0
+	if changesPartitions && change.Hosted != c.config.Cluster.Hosted {
 		return "ignores place_replicas for"
 	}
 	if specialtopics.IsKafkasOwn(t.name) && (change.Action != plans.Update || change.Partitions != nil) {
@@ -107,6 +110,7 @@ func undeclaredChange(c *clusterModel, t *topicModel, change *plans.Change) stri
 		a := change.Assignments[i]
 		what := undeclaredMove(c, t, change.Action, &a)
 		if a.Origin != nil {
+			// Apply cancels the move to Before, so the move from the replicas before that must be allowed, too.
 			a.Before = a.Origin
 			what = cmp.Or(what, undeclaredMove(c, t, change.Action, &a))
 		}

@@ -50,15 +50,18 @@ func placementLogDirs(c *clusterModel, p *state.Partition) (out []placement.Repl
 		if len(b.LogDirs) <= 1 {
 			continue
 		}
-		replica, open := placement.ReplicaDir{Broker: b.index, Dir: -1}, int16(0)
+		replica := placement.ReplicaDir{Broker: b.index, Dir: -1}
+		path := cmp.Or(p.Future[id].Path, p.LogDirs.On(id)) // A move between log dirs counts as ended.
+		// Placement numbers only the log dirs that accept replicas.
+		var openIndex int16
 		for _, dir := range b.LogDirs {
 			if !dir.AcceptsReplicas() {
 				continue
 			}
-			if dir.Path == cmp.Or(p.Future[id].Path, p.LogDirs.On(id)) && !c.snapshot.FixedLogDirs {
-				replica.Dir = open
+			if dir.Path == path && !c.snapshot.FixedLogDirs {
+				replica.Dir = openIndex
 			}
-			open++
+			openIndex++
 		}
 		out = append(out, replica)
 	}
@@ -72,19 +75,21 @@ func (l *layout) reserveUnlocated(space brokerSpace) {
 	if !known {
 		return
 	}
-	var located, weights int64
+	// freeInDirs is what the log dirs would have free if only the located data counted. The broker's own figure, free,
+	// also counts the rest.
+	var freeInDirs, weights int64
 	open := l.OpenDirs()
 	for _, d := range open {
-		located += d.Total - l.before(d).used - l.before(d).leftToCopy
+		freeInDirs += d.Total - l.before(d).used - l.before(d).leftToCopy
 		weights += max(1, d.FreeAtStart())
 	}
 	for _, d := range open {
 		switch {
-		case l.Fixed:
+		case l.Fixed: // Kafka chooses the log dirs, so each is left with an equal part of the free space.
 			d.Reserved = d.FreeAtEnd() - free/int64(len(open))
-		case located > free || space.free.Known:
+		case freeInDirs > free || space.free.Known:
 			share := float64(max(1, d.FreeAtStart())) / float64(weights)
-			d.Reserved = int64(share * float64(located-free))
+			d.Reserved = int64(share * float64(freeInDirs-free))
 		}
 	}
 }
@@ -165,7 +170,9 @@ func (s brokerSpace) toRefill(use diskUse) int64 {
 	if !s.free.Known || s.capacity == 0 {
 		return use.behind
 	}
-	missing := use.total - use.arriving - use.behind - (s.capacity - s.free.Bytes)
+	expectedUse := use.total - use.arriving - use.behind
+	actualUse := s.capacity - s.free.Bytes
+	missing := expectedUse - actualUse
 	return use.behind + min(use.behindUnreported, max(0, missing))
 }
 
@@ -213,7 +220,8 @@ func diskUses(topo *topology, topics []*topicModel) []diskUse {
 func (u *diskUse) add(p *state.Partition, b *state.Broker, deleted bool) {
 	u.total += p.Size.Bytes
 	copied, reported := p.Copied[b.ID]
-	switch lags := b.ReplicaState(p) == state.Lagging; {
+	lags := b.ReplicaState(p) == state.Lagging
+	switch {
 	case lags && reported:
 		u.behind += p.LeftToCopy(b.ID)
 	case lags:

@@ -116,6 +116,7 @@ func newMove(c *clusterModel, t *topicModel, a *plans.Assignment) move {
 	}
 	m.To, m.From = without(a.After, before), without(before, a.After)
 	m.Need = needOf(c, t, p, topo.countOnline(p, before), topo.countOnline(p, a.After))
+	// The move need not restore writes if the plan does so first, by lowering the min ISR.
 	m.Unwritable = m.Unwritable && !c.snapshot.Writable(p, minISRDuringMoves(c, t))
 	if p.Size.Known {
 		m.Bytes = p.CopySize().Bytes
@@ -238,13 +239,16 @@ func crossRackBytes(table []plans.Broker, sim *simulation) (bytes int64) {
 func addRepairTimes(e *plans.Estimate, sim *simulation) {
 	for i, m := range sim.moves {
 		ended := int64(math.Ceil(sim.Ended[i]))
-		if m.IsRepair() && m.Live < len(m.assignment.StartsFrom()) {
+		hasOfflineReplica := m.Live < len(m.assignment.StartsFrom())
+		if m.IsRepair() && hasOfflineReplica {
 			e.RestoredSeconds = max(e.RestoredSeconds, ended)
 		}
 		if m.Urgency() != schedule.RefusesWrites {
 			continue
 		}
-		if minISR, _ := m.topic.live.MinISR(); m.LiveAfter >= min(minISR, len(m.assignment.After)) {
+		minISR, _ := m.topic.live.MinISR()
+		becomesWritable := m.LiveAfter >= min(minISR, len(m.assignment.After))
+		if becomesWritable {
 			e.Unwritable++
 			e.WritableSeconds = max(e.WritableSeconds, ended, 1)
 		}

@@ -148,7 +148,7 @@ func explainPartition(c *clusterModel, topics []*topicModel, t *topicModel, part
 			a := alternativeOn(c, t, e, id, other)
 			spared := sparedBy(c, t, partition, id)
 			switch {
-			case !a.needsNoExtraCopy():
+			case !a.needsNoExtraCopy(): // The verdict already names the rule or the extra copy.
 			case spared != nil && spared.Broker == other.index:
 				a.Verdict += fmt.Sprintf("its disk would be %.0f %% full", 100*spared.UsedWithCopy)
 			default: // The broker is allowed and needs no extra copy, so the load has decided.
@@ -217,10 +217,14 @@ func rulesOf(c *clusterModel, t *topicModel, partition int32) []string {
 	rules := []string{phrase.Count(int(p.RF), "replica") + " on eligible brokers " + eligible}
 	bounds := explainedBounds(c.topology, t, p)
 	for d := range c.namedDomains {
-		if bounds == nil || (d.isSite() && bounds[d.index] == placement.Bound{Max: p.RF}) {
-			continue
+		if bounds == nil {
+			break
 		}
 		b := bounds[d.index]
+		isUnbounded := b == placement.Bound{Max: p.RF}
+		if d.isSite() && isUnbounded {
+			continue
+		}
 		replicas := fmt.Sprintf("%d to %d replicas", b.Min, b.Max)
 		if b.Min == b.Max {
 			replicas = phrase.Count(int(b.Min), "replica")
@@ -308,7 +312,8 @@ func ruleAgainst(c *clusterModel, t *topicModel, e *Explanation, b state.BrokerI
 	}
 	held := c.countByDomain(c.indexes(list))
 	for d := range c.namedDomains {
-		if c.isIn(other, d) && !c.isIn(c.broker(b), d) && held[d.index] > bounds[d.index].Max {
+		gainsReplica := c.isIn(other, d) && !c.isIn(c.broker(b), d)
+		if gainsReplica && held[d.index] > bounds[d.index].Max {
 			return fmt.Sprintf("%s has %d of at most %d replicas", d, held[d.index]-1, bounds[d.index].Max)
 		}
 	}

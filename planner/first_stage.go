@@ -53,6 +53,7 @@ func firstStageOf(c *clusterModel, t *topicModel, a *plans.Assignment, received 
 		return nil
 	}
 	slices.SortStableFunc(added, func(x, y state.BrokerID) int { return cmp.Compare(received[x], received[y]) })
+	// The old replicas that the first stage does not replace stay in the list, in place of the later copies.
 	placeholders := slices.Concat(state.Without(removed, lost), lost[copies:])
 	first := slices.Concat(state.Without(a.After, added[copies:]), placeholders)
 

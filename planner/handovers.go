@@ -50,7 +50,9 @@ func successorsOf(c *clusterModel, m *move) []state.BrokerID {
 	p := &m.topic.live.Partitions[a.Partition]
 	preventsReorder := func(id state.BrokerID) bool {
 		b := c.broker(id)
-		return b.ReplicaState(p) != state.InSync || (b.Cordoned && !c.declared.DeclaredBroker(id).Drain)
+		// Kafka refuses a list with a cordoned broker, and apply lifts only the cordon of a declared drain.
+		staysCordoned := b.Cordoned && !c.declared.DeclaredBroker(id).Drain
+		return b.ReplicaState(p) != state.InSync || staysCordoned
 	}
 	if a.Interim != nil || p.InFlight() || slices.ContainsFunc(a.Before, preventsReorder) {
 		return nil

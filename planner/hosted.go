@@ -94,7 +94,8 @@ func missingFor(c *clusterModel, e *plans.Edit) string {
 			return api.Name
 		}
 	}
-	if moves && e.Copies > 0 && c.config.Apply.BytesPerSecond > 0 && c.snapshot.LacksConfig(state.FollowerList) {
+	isThrottled := moves && e.Copies > 0 && c.config.Apply.BytesPerSecond > 0
+	if isThrottled && c.snapshot.LacksConfig(state.FollowerList) {
 		return "replication throttles"
 	}
 	return ""

@@ -148,7 +148,8 @@ var relaxSpread = diag.Remedy{
 func rejectInfeasible(c *clusterModel, problem *placement.Problem, t *topicModel, in *placement.Infeasible) {
 	rule := infeasibleRules[in.Rule]
 	fitsWithoutLimits := in.Rule == placement.RuleEnoughBrokers && len(c.eligible(nil)) >= in.Need
-	if limits := limitsOf(t.want); fitsWithoutLimits && len(limits) > 0 {
+	limits := limitsOf(t.want)
+	if fitsWithoutLimits && len(limits) > 0 {
 		rule.attribute = limits[0]
 		rule.fix = "lower replication_factor, or allow more brokers in " + strings.Join(limits, " and ")
 	}
@@ -224,7 +225,9 @@ func isFeasibleWith(c *clusterModel, problem *placement.Problem, t *topicModel, 
 		brokers[at].Alive, brokers[at].Restarts = true, false
 	}
 	rules := *t.rules
-	rules.Eligible = slices.Compact(slices.Sorted(slices.Values(slices.Concat(rules.Eligible, more))))
+	eligible := slices.Concat(rules.Eligible, more)
+	slices.Sort(eligible)
+	rules.Eligible = slices.Compact(eligible)
 	if len(c.withoutRack(more)) > 0 {
 		rules.RackSpread = placement.SpreadNone
 		rules.LeaderRequired = false

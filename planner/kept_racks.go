@@ -33,15 +33,18 @@ func keptBounds(topo *topology, p *placement.Partition, eligible []int16) []plac
 		}
 		absent = len(topo.brokersWhere(isInAbsentRack))
 	}
-	switch racks := bounds[:len(topo.racks)]; {
+	racks := bounds[:len(topo.racks)]
+	switch {
 	case mustKeepRacks(topo, p, eligible):
 		for rack := range racks {
 			racks[rack] = placement.Exactly(evenest[rack])
 		}
 	case absent > 0:
 		inUse := len(lists.Filter(eligibleIn[:len(racks)], func(brokers int16) bool { return brokers > 0 }))
+		// Each absent broker counts as one more rack that takes its share of the replicas.
+		evenShare := placement.Exactly(p.RF).Split(inUse + absent)
 		for rack := range racks {
-			racks[rack].Max = min(racks[rack].Max, placement.Exactly(p.RF).Split(inUse+absent).Max)
+			racks[rack].Max = min(racks[rack].Max, evenShare.Max)
 		}
 	}
 	return widenToInclude(bounds, evenest)

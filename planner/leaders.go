@@ -2,6 +2,7 @@ package planner
 
 import (
 	"cmp"
+	"math"
 	"slices"
 
 	"ballast/config"
@@ -21,7 +22,8 @@ func openLeaderChoices(topo *topology, t *topicModel, partitions []placement.Par
 	}
 	promotes := slices.ContainsFunc(topo.brokers, func(b brokerModel) bool { return b.promoted })
 	for i := range partitions {
-		p, hasStandIn := &partitions[i], false
+		p := &partitions[i]
+		hasStandIn := false
 		if live := t.livePartitions(); i < len(live) {
 			if live[i].InFlight() {
 				continue
@@ -37,11 +39,14 @@ func openLeaderChoices(topo *topology, t *topicModel, partitions []placement.Par
 	return found
 }
 
-// needsNewLeader reports whether placement must choose the successor of a lost or demoted preferred leader.
+// needsNewLeader reports whether placement must choose the successor of a lost or demoted preferred leader. The
+// argument live is the partition in the snapshot, and p is the same partition as the input of placement.
 func needsNewLeader(topo *topology, t *topicModel, live *state.Partition, p *placement.Partition) bool {
 	preferred := topo.broker(live.Replicas[0])
 	if !t.planned() || p.Frozen {
-		return preferred.demoted && p.Replicas[0] != preferred.index
+		// The partition stays on its brokers, so only a demotion can have put a temporary leader first in its list.
+		firstInPlan := &topo.brokers[p.Replicas[0]]
+		return preferred.demoted && firstInPlan.ID != preferred.ID
 	}
 	willNotLeadAgain := !preferred.Alive && (preferred.drains || preferred.demoted)
 	return preferred.replacesFailed(live) || willNotLeadAgain
@@ -67,6 +72,9 @@ func withOrderedSuccessors(topo *topology, t *topicModel, p *state.Partition, li
 	return list
 }
 
+// demotedRank is the rank of a broker with leaders = false. It comes after every leaderRank.
+const demotedRank = math.MaxInt16
+
 // orderOfSuccessors returns a replica list whose followers are sorted by the topic's leader preference, with demoted
 // brokers last. Kafka fails over in that order. Declarations outside of the scope never cause a reorder.
 func orderOfSuccessors(topo *topology, t *topicModel, p *state.Partition, list []state.BrokerID) []state.BrokerID {
@@ -79,7 +87,7 @@ func orderOfSuccessors(topo *topology, t *topicModel, p *state.Partition, list [
 	rank := func(id state.BrokerID) int16 {
 		switch b := topo.broker(id); {
 		case !b.isAllowedToLead():
-			return maxBrokers
+			return demotedRank
 		case isRanked:
 			return leaderRank(b, &t.want.Leaders)
 		}
@@ -119,11 +127,12 @@ func canReorderFollowers(topo *topology, p *state.Partition, list []state.Broker
 // A list that names an unregistered broker is returned unchanged, since Kafka would refuse any new order.
 func withAllowedLeader(topo *topology, p *state.Partition, list []state.BrokerID) []state.BrokerID {
 	first := topo.broker(topo.firstAlive(list))
+	// Apply elects the first replica of a changed list, so that replica must be able to lead.
 	cannotBeElected := first.Alive && !first.ReplicaState(p).CanLead() && !slices.Equal(list, p.Target())
-	mustHandOver := topo.broker(p.Leader).demoted || topo.broker(leaderAfterMove(topo, p)).demoted
-	// A pin must not give leaders back to a demoted broker whose block is outside of the scope.
-	mustNotLead := prefersDemoted(topo, list) || (first.demotedOutsideScope && first.ID != topo.firstAlive(p.Target()))
-	needsOtherLeader := mustHandOver || mustNotLead || cannotBeElected
+	isLedByDemoted := topo.broker(p.Leader).demoted || topo.broker(leaderAfterMove(topo, p)).demoted
+	// A broker whose leaders = false is outside of the scope keeps its leaders, but a pin must not give it new ones.
+	givesLeaderBack := first.demotedOutsideScope && first.ID != topo.firstAlive(p.Target())
+	needsOtherLeader := isLedByDemoted || prefersDemoted(topo, list) || givesLeaderBack || cannotBeElected
 	if !needsOtherLeader || topo.namesUnregistered(list) {
 		return list
 	}
@@ -131,6 +140,7 @@ func withAllowedLeader(topo *topology, p *state.Partition, list []state.BrokerID
 		return slices.IndexFunc(list, func(id state.BrokerID) bool { return holds(topo.broker(id)) })
 	}
 	i := firstThat(func(b *brokerModel) bool { return b.isFitToLead(p) })
+	// If the first replica cannot be elected, settle for a demoted broker, or at last for a replica that lags.
 	if i < 0 && cannotBeElected {
 		i = firstThat(func(b *brokerModel) bool { return b.ReplicaState(p).CanLead() })
 	}
@@ -160,9 +170,13 @@ func ledBy(topo *topology, list []state.BrokerID, first state.BrokerID) []state.
 // needsElection reports whether a partition that keeps its list needs a preferred leader election.
 // It does if the topic chooses its leaders, or if its leader is on a broker with leaders = false.
 func needsElection(topo *topology, t *topicModel, p *state.Partition) bool {
-	first, leader := p.Target()[0], leaderAfterMove(topo, p)
-	wanted := t.choosesLeaders() || topo.broker(leader).demoted
-	return wanted && topo.broker(first).ReplicaState(p).CanLead() && p.Leader != first && leader != first
+	preferred := p.Target()[0]
+	nextLeader := leaderAfterMove(topo, p)
+	if preferred == p.Leader || preferred == nextLeader {
+		return false // It leads already, or takes over when the move in flight ends.
+	}
+	isWanted := t.choosesLeaders() || topo.broker(nextLeader).demoted
+	return isWanted && topo.broker(preferred).ReplicaState(p).CanLead()
 }
 
 // leaderAfterMove returns the leader of a partition once its move in flight has ended. Kafka changes the leader at

@@ -96,7 +96,9 @@ func newLayout(c *clusterModel, b *brokerModel, use diskUse) *layout {
 func (l *layout) addReportedSizes() {
 	for i, reported := range l.owner.LogDirs {
 		if d := l.Dirs[i]; reported.Usable.Known {
-			d.Total = cmp.Or(reported.Total.Bytes, d.Total, l.present[i].used+reported.Usable.Bytes, 1)
+			estimated := l.present[i].used + reported.Usable.Bytes
+			// The capacity is at least 1, because 0 would mean that it is unknown and that everything fits.
+			d.Total = cmp.Or(reported.Total.Bytes, d.Total, estimated, 1)
 			l.present[i].used = d.Total - reported.Usable.Bytes
 		}
 	}
@@ -150,8 +152,8 @@ func addReplica(c *clusterModel, l *layout, t *topicModel, p *state.Partition) {
 		if l.gainsSpaceFrom(t.assignment(p.ID)) {
 			dir.Freed += size
 		}
-	case !l.choosesDirs:
-	case future != nil:
+	case !l.choosesDirs: // The replica has no other log dir to go to.
+	case future != nil: // The replica is already moving to another log dir.
 		left := max(0, size-p.Future[id].Bytes)
 		dir.Used -= size
 		dir.Leaving += size
@@ -173,7 +175,8 @@ func addReplica(c *clusterModel, l *layout, t *topicModel, p *state.Partition) {
 func staysOnBroker(t *topicModel, p *state.Partition, id state.BrokerID) bool {
 	if slices.Contains(p.Removing, id) {
 		a := t.assignment(p.ID)
-		return a != nil && (a.Origin != nil || a.Retargets) && slices.Contains(a.After, id)
+		replacesMove := a != nil && (a.Origin != nil || a.Retargets)
+		return replacesMove && slices.Contains(a.After, id)
 	}
 	return t.after == nil || slices.Contains(t.after[p.ID], id)
 }
@@ -249,7 +252,10 @@ func placeInLogDirs(c *clusterModel, topics []*topicModel, p *plans.Plan, ours f
 		recordLayout(c, l, topics, p)
 		for _, move := range l.inFlight {
 			isOurs := ours != nil && ours(move.Request())
-			if move.Cause != plans.BalanceAddress || (isOurs && c.config.Balance != nil) {
+			// Apply waits for a running move if it serves a drain, or if ballast started it for the balance.
+			servesDrain := move.Cause != plans.BalanceAddress
+			servesBalance := isOurs && c.config.Balance != nil
+			if servesDrain || servesBalance {
 				p.LogDirMoves = append(p.LogDirMoves, move)
 			}
 		}
@@ -284,9 +290,9 @@ func recordLayout(c *clusterModel, l *layout, topics []*topicModel, p *plans.Pla
 		case r.Moves():
 			size := c.snapshot.Partition(r.TopicPartition).Size
 			p.LogDirMoves = append(p.LogDirMoves, l.move(r.TopicPartition, r.From, r.To, size))
-		case r.From != nil && r.From.Drains:
+		case r.From != nil && r.From.Drains: // The replica should move, but cannot.
 			l.stays = append(l.stays, r.TopicPartition)
-		case r.From == nil && r.To != nil && !l.Fixed:
+		case r.From == nil && r.To != nil && !l.Fixed: // The replica arrives, and ballast can choose its log dir.
 			a := assignmentOf(topics, r.TopicPartition)
 			a.LogDirs = append(a.LogDirs, state.ReplicaDir{Broker: l.owner.ID, Path: r.To.Path})
 		}

@@ -21,7 +21,10 @@ import (
 func Make(d *config.Desired, s *state.Snapshot, o Options) *plans.Plan {
 	p := makeOnce(d, s, o)
 	unmovable := unmovableTopics{}
-	for unmovable.addFrom(p) {
+	for {
+		if foundMore := unmovable.addFrom(p); !foundMore {
+			break
+		}
 		o.Scope.Unmoved = unmovable.names()
 		o.ConfigDiagnostics = slices.DeleteFunc(slices.Clone(o.ConfigDiagnostics), unmovable.explains)
 		p = makeOnce(d, s, o)
@@ -104,11 +107,13 @@ func planTopics(
 		}
 		p.Changes = planChanges(c, topics)
 		disks := placeInLogDirs(c, topics, p, o.OursInLogDir)
-		if attempt < maxAttempts && disks.leaveOutBlocked(c, topics) {
-			for _, t := range topics {
-				t.after, t.change = nil, nil
+		if attempt < maxAttempts {
+			if again := disks.leaveOutBlocked(c, topics); again {
+				for _, t := range topics {
+					t.after, t.change = nil, nil
+				}
+				continue
 			}
-			continue
 		}
 		if c.config.Balance != nil {
 			r.addFindings(c.declared, findings.DiagnoseBalance(c.config.Balance, shortfall))

@@ -107,11 +107,14 @@ func duration(seconds float64) time.Duration {
 // fillingDisks returns the disks that lose replicas, and would otherwise fill within the given time. They are sorted by
 // the time until they are full.
 func fillingDisks(c *clusterModel, moves []*move, within time.Duration) (filling []*fillingDisk) {
+	// known has each disk that was looked at, with nil if it does not fill. The key nil is for a disk without a
+	// forecast.
 	known := map[*state.Disk]*fillingDisk{nil: nil}
 	for _, m := range moves {
 		for _, from := range m.From {
 			id := c.brokers[from].ID
-			disk := c.forecast().LogDir(id, m.topic.live.Partitions[m.assignment.Partition].LogDirs.On(id))
+			p := &m.topic.live.Partitions[m.assignment.Partition]
+			disk := c.forecast().LogDir(id, p.LogDirs.On(id))
 			if _, isKnown := known[disk]; !isKnown {
 				known[disk] = nil
 				if left, fills := disk.FullIn(); fills && left <= within && c.brokers[from].Alive {
@@ -149,6 +152,7 @@ func (sim *simulation) lateRelief() (late []findings.LateRelief) {
 	for _, d := range sim.filling {
 		var freed, freedRate int64
 		isFull := func(at time.Duration) bool {
+			// Producers no longer write to the replicas that have left.
 			notWritten := min(d.WrittenIn(at), freedRate*int64(at.Seconds()))
 			return d.UsedAt(at)-freed-notWritten >= d.Capacity
 		}

@@ -30,6 +30,7 @@ func withoutSurplusDead(
 		for i, id := range list {
 			b := topo.broker(id)
 			down := !b.Alive || slices.Contains(p.Offline, id)
+			// Of two replicas in equally full racks, the later one in the list is removed.
 			inFullestRack := surplus < 0 ||
 				topo.compareReplicas(held, b.rackIndex, topo.broker(list[surplus]).rackIndex) >= 0
 			if down && !b.drains && !isAwaited(b) && inFullestRack {

@@ -113,8 +113,26 @@ func acceptPlacement(c *clusterModel, problem *placement.Problem, t *topicModel,
 		t.after = unmovedReplicas(c.topology, t)
 		return true
 	}
-	t.after = make([][]state.BrokerID, len(s.Replicas))
-	for i, list := range s.Replicas {
+	storeReplicaLists(c, t, s.Replicas)
+	if !t.planned() {
+		return true
+	}
+	if again := adjustForWaits(c, t, s.Unrepaired); again {
+		return false
+	}
+	// A check that fails also adds its error to the topic.
+	isValid := checkPlacement(c.topology, t) && checkVendorConstraint(c.topology, t)
+	if !isValid {
+		t.after = unmovedReplicas(c.topology, t)
+	}
+	return isValid
+}
+
+// storeReplicaLists sets t.after from the lists of broker indexes that placement has chosen, each in an order that
+// the rules for leaders allow.
+func storeReplicaLists(c *clusterModel, t *topicModel, chosen [][]int16) {
+	t.after = make([][]state.BrokerID, len(chosen))
+	for i, list := range chosen {
 		t.after[i] = c.ids(list)
 		if i < len(t.livePartitions()) {
 			t.after[i] = withAllowedOrder(c.topology, t, &t.live.Partitions[i], t.after[i])
@@ -122,21 +140,23 @@ func acceptPlacement(c *clusterModel, problem *placement.Problem, t *topicModel,
 			t.after[i] = withOrderedSuccessors(c.topology, t, &state.Partition{ID: int32(i)}, t.after[i])
 		}
 	}
-	if !t.planned() {
+}
+
+// adjustForWaits notes in the topic which partitions must wait, and which need other brokers so that they do not have
+// to. It reports whether the topic must be placed again. It stops at the first step that says so, since the later
+// steps would judge lists that are about to be discarded.
+func adjustForWaits(c *clusterModel, t *topicModel, unrepaired []int32) (again bool) {
+	if again := awaitSpace(t, unrepaired); again {
 		return true
 	}
-	if awaitSpace(t, s.Unrepaired) || leaveCordons(c, t) || findUrgent(c, t) {
-		return false
+	if again := leaveCordons(c, t); again {
+		return true
+	}
+	if again := findUrgent(c, t); again {
+		return true
 	}
 	awaitRestarts(c, t)
-	if awaitSync(c.topology, t) {
-		return false
-	}
-	if checkPlacement(c.topology, t) && checkVendorConstraint(c.topology, t) {
-		return true
-	}
-	t.after = unmovedReplicas(c.topology, t)
-	return false
+	return awaitSync(c.topology, t)
 }
 
 // leaveCordons finds the partitions that change their brokers, but would keep a replica on a broker that is

@@ -80,7 +80,9 @@ func remainingTopics(c *clusterModel, topics []*topicModel, b *brokerModel) (rem
 		}
 		remaining.All = append(remaining.All, t.name)
 		switch {
-		case len(t.errors) > 0 || t.role == roleBroken || (t.unmoved && !c.scope.ByKeys):
+		case len(t.errors) > 0, t.role == roleBroken:
+			remaining.WithErrors = append(remaining.WithErrors, t.name)
+		case t.unmoved && !c.scope.ByKeys: // Except in a merge, an unmovable topic is reported with an error.
 			remaining.WithErrors = append(remaining.WithErrors, t.name)
 		case t.isExcluded():
 			// A topic needs no block to leave a dead broker, so the missing block matters only for drain = true.
@@ -203,7 +205,9 @@ func laggingLeaders(topo *topology, t *topicModel) (waiting findings.Waiting) {
 	}
 	for i := range t.livePartitions() {
 		p := &t.live.Partitions[i]
-		if id := declaredLeader(topo, t, i); id != t.after[i][0] && topo.broker(id).ReplicaState(p) == state.Lagging {
+		id := declaredLeader(topo, t, i)
+		isPassedOver := id != t.after[i][0]
+		if isPassedOver && topo.broker(id).ReplicaState(p) == state.Lagging {
 			waiting.Partitions = append(waiting.Partitions, state.TopicPartition{Topic: t.name, Partition: p.ID})
 			waiting.Brokers = state.Union(waiting.Brokers, id)
 		}
@@ -236,8 +240,9 @@ func requiredByDomain(topo *topology, topics []*topicModel) []int {
 			// An even spread allows the same placements as a distinct one, but also has a minimum for each rack.
 			rules.RackSpread = placement.SpreadEven
 		}
+		unpinned := len(t.after) - len(t.want.Replicas.Pin)
 		for domain, bound := range rules.Bounds(topo.domains, int16(t.factor()), t.eligibleIn) {
-			required[domain] += int(bound.Min) * (len(t.after) - len(t.want.Replicas.Pin))
+			required[domain] += int(bound.Min) * unpinned
 		}
 	}
 	return required

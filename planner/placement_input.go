@@ -43,7 +43,7 @@ func placementTopic(c *clusterModel, t *topicModel, balance *placement.Balance) 
 		for i := range out.Partitions {
 			out.Partitions[i] = livePartition(c.topology, &t.live.Partitions[i], t.after[i])
 		}
-		if openLeaderChoices(c.topology, t, out.Partitions) {
+		if hasChoices := openLeaderChoices(c.topology, t, out.Partitions); hasChoices {
 			out.Eligible = c.eligible(nil)
 		}
 		addStorage(c, t, out.Partitions)
@@ -165,10 +165,15 @@ func hasUnknownShares(c *clusterModel, want *config.Topic) bool {
 func (in *topicInput) lacksRackOfSite() bool {
 	c := in.cluster
 	return len(c.sites) > 0 && slices.ContainsFunc(c.brokers, func(b brokerModel) bool {
-		if in.eligibleIn[b.rackIndex] > 0 || (!b.hasUnknownRack() && !c.allows(in.want, &b)) {
+		if in.eligibleIn[b.rackIndex] > 0 {
+			return false // The rack has another broker that the topic can use.
+		}
+		mayBeAllowed := b.hasUnknownRack() || c.allows(in.want, &b)
+		if !mayBeAllowed {
 			return false
 		}
-		return b.isEligibleOnceBack() || (b.noNewReplicas && in.topic.live.HasReplicasOn(b.ID))
+		awaitsDrain := b.noNewReplicas && in.topic.live.HasReplicasOn(b.ID)
+		return b.isEligibleOnceBack() || awaitsDrain
 	})
 }
 
@@ -186,11 +191,13 @@ func (in *topicInput) partition(id int) placement.Partition {
 		}
 		p = in.existing(withoutRevertedDrain(in.cluster, in.topic, &live[id]), pinned)
 		if pinned {
+			// A broker with leaders = true gets its pinned leaders back, even if nothing else can change.
 			p.Frozen = p.Frozen && !in.onlyPromotes(&live[id], pin)
 			pin = withAllowedLeader(topo, &live[id], pin)
 		}
 	} else if pinned {
-		pin = withAllowedLeader(topo, &state.Partition{Leader: state.NoLeader}, pin)
+		newPartition := &state.Partition{Leader: state.NoLeader}
+		pin = withAllowedLeader(topo, newPartition, pin)
 	}
 	if pinned {
 		p.Pin = topo.indexes(pin)
@@ -257,10 +264,10 @@ func (in *topicInput) onlyEvacuates(live *state.Partition, pin []state.BrokerID)
 		return false // This partition stays, so that a merge can still move the topic's other partitions.
 	}
 	isUnknown := func(id state.BrokerID) bool { return in.cluster.broker(id).Unregistered }
-	keepsLeader := slices.Index(pin, before[0]) == 0 || !canStay(before[0])
+	keepsLeaderIfPossible := slices.Index(pin, before[0]) == 0 || mustLeave(before[0])
 	keepsOthers := !slices.ContainsFunc(state.Without(before, pin), canStay)
 	addsUnknown := slices.ContainsFunc(state.Without(pin, before), isUnknown)
-	return len(pin) == len(before) && keepsLeader && keepsOthers && !addsUnknown
+	return len(pin) == len(before) && keepsLeaderIfPossible && keepsOthers && !addsUnknown
 }
 
 // declaresRacks reports whether the plan follows a declared rule that moves replicas between racks.
@@ -277,6 +284,40 @@ func (in *topicInput) keepsRacks() bool {
 
 // existing returns an existing partition, and decides how far the rules and the balance block can change it.
 func (in *topicInput) existing(live *state.Partition, pinned bool) placement.Partition {
+	c := in.cluster
+	p := in.startingPoint(live, pinned)
+	lacksRack := slices.ContainsFunc(p.Replicas, in.lacksRackOf) && !in.overrulesUnknownRack(live, &p)
+	isBlocked := !pinned && (lacksRack || slices.ContainsFunc(p.Replicas, in.staysCordoned))
+	if in.topic.choosesOrder() || in.topic.choosesBrokers(live.ID) {
+		p.Frozen = isBlocked
+	} else {
+		// The topic's own rules start no change here, so only a replica that must leave its broker does.
+		mustLeave := func(at int16) bool { return in.mustLeave(live, c.brokers[at].ID) }
+		p.Frozen = !slices.ContainsFunc(p.Replicas, mustLeave)
+	}
+	staysUnregistered := func(at int16) bool { return c.brokers[at].staysUnregistered() }
+	keepsUnregistered := !pinned && slices.ContainsFunc(p.Replicas, staysUnregistered)
+	if p.Frozen || keepsUnregistered || isLost(c.topology, live) || awaitsFailedDisk(c.topology, live) {
+		p.Frozen = true
+		p.Replicas = c.indexes(unmovedList(c.topology, in.topic, live))
+	}
+	for _, at := range p.Replicas {
+		b := &c.brokers[at]
+		leavesCordon := b.Cordoned && in.topic.leavesCordons[live.ID]
+		if in.staysOn(b, live.ID) && !leavesCordon {
+			p.Stays = append(p.Stays, at)
+		}
+	}
+	onCordoned := slices.ContainsFunc(p.Stays, func(at int16) bool { return c.brokers[at].Cordoned })
+	isStable := p.Leader >= 0 && !live.InFlight()
+	canMove := !isBlocked && !onCordoned && isStable
+	p.Movable = canMove && in.balance != nil && isMeasured(live, in.balance.Measures...)
+	return p
+}
+
+// startingPoint returns an existing partition with the replicas that placement starts from, the number of replicas
+// that it must get, those that it has lost, and how urgent its change is.
+func (in *topicInput) startingPoint(live *state.Partition, pinned bool) placement.Partition {
 	c := in.cluster
 	replicas := withOrderedSuccessors(c.topology, in.topic, live, live.Target())
 	rf := len(replicas)
@@ -304,29 +345,6 @@ func (in *topicInput) existing(live *state.Partition, pinned bool) placement.Par
 			p.Lost = append(p.Lost, c.broker(id).index)
 		}
 	}
-	lacksRack := slices.ContainsFunc(p.Replicas, in.lacksRackOf) && !in.overrulesUnknownRack(live, &p)
-	blocked := !pinned && (lacksRack || slices.ContainsFunc(p.Replicas, in.staysCordoned))
-	if !in.topic.choosesOrder() && !in.topic.choosesBrokers(live.ID) {
-		p.Frozen = !slices.ContainsFunc(replicas, func(id state.BrokerID) bool { return in.mustLeave(live, id) })
-	} else {
-		p.Frozen = blocked
-	}
-	staysUnregistered := func(at int16) bool { return c.brokers[at].staysUnregistered() }
-	keepsUnregistered := !pinned && slices.ContainsFunc(p.Replicas, staysUnregistered)
-	if p.Frozen || keepsUnregistered || isLost(c.topology, live) || awaitsFailedDisk(c.topology, live) {
-		p.Frozen = true
-		p.Replicas = c.indexes(unmovedList(c.topology, in.topic, live))
-	}
-	for _, at := range p.Replicas {
-		b := &c.brokers[at]
-		leavesCordon := b.Cordoned && in.topic.leavesCordons[live.ID]
-		if in.staysOn(b, live.ID) && !leavesCordon {
-			p.Stays = append(p.Stays, at)
-		}
-	}
-	onCordoned := slices.ContainsFunc(p.Stays, func(at int16) bool { return c.brokers[at].Cordoned })
-	isStable := p.Leader >= 0 && !live.InFlight()
-	p.Movable = in.balance != nil && !blocked && !onCordoned && isStable && isMeasured(live, in.balance.Measures...)
 	return p
 }
 
@@ -393,7 +411,10 @@ func (in *topicInput) relaxedBounds(p *placement.Partition) []placement.Bound {
 	if len(topo.sites) == 0 || in.rules.RackSpread == placement.SpreadPerRack {
 		return bounds
 	}
-	if best := evenestSpread(topo, p, eligible); slices.EqualFunc(bounds, best, placement.Bound.Allows) {
+	best := evenestSpread(topo, p, eligible)
+	allowsBest := slices.EqualFunc(bounds, best, placement.Bound.Allows)
+	if allowsBest {
+		// The racks keep their bounds. Those of the sites, which come after them, need to allow only the best spread.
 		firstSite := topo.domains.NoRack() + 1
 		copy(bounds[firstSite:], widenToInclude(strict, best)[firstSite:])
 	}

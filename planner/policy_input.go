@@ -60,15 +60,10 @@ func evaluatePolicies(
 				continue
 			}
 			if input == nil {
-				input = &config.PolicyInput{Topic: policyTopic(c, t, after.Topic(t.name)), Change: policyChange(t), Plan: totals}
-				if inherited := p.InheritedChange(t.name); inherited != nil {
-					keys := lists.Map(inherited.Config, func(k plans.ConfigChange) string { return k.Name })
-					change := &input.Change
-					change.Action, change.DeletesRecords = string(plans.Update), change.DeletesRecords || inherited.LosesData()
-					change.Configs = lists.SortedUnique(append(change.Configs, keys...))
-				}
-				if t.change != nil || p.InheritedChange(t.name) != nil {
-					input.Change.Risks = append(input.Change.Risks, risks[t.name]...)
+				input = &config.PolicyInput{
+					Topic:  policyTopic(c, t, after.Topic(t.name)),
+					Change: wholePolicyChange(t, p.InheritedChange(t.name), risks[t.name]),
+					Plan:   totals,
 				}
 				input.Convert()
 			}
@@ -76,6 +71,22 @@ func evaluatePolicies(
 		}
 	}
 	return out
+}
+
+// wholePolicyChange is like policyChange, but adds the change that the topic inherits from new broker defaults, which
+// can be nil. If the topic changes in either way, it also adds the given codes of its findings.
+func wholePolicyChange(t *topicModel, inherited *plans.Change, risks []string) config.PolicyChange {
+	change := policyChange(t)
+	if inherited != nil {
+		keys := lists.Map(inherited.Config, func(k plans.ConfigChange) string { return k.Name })
+		change.Action = string(plans.Update)
+		change.DeletesRecords = change.DeletesRecords || inherited.LosesData()
+		change.Configs = lists.SortedUnique(append(change.Configs, keys...))
+	}
+	if t.change != nil || inherited != nil {
+		change.Risks = append(change.Risks, risks...)
+	}
+	return change
 }
 
 // appliesToPlan reports whether a policy matches one of the topics, or an edit of the plan. Edits that belong to

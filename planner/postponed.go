@@ -34,7 +34,10 @@ func suggestPostponement(c *clusterModel, topics []*topicModel, p *plans.Plan, s
 	for _, m := range sim.moves {
 		canWait := causesThatCanWait(c, m)
 		causes = append(causes, canWait...)
-		hasUrgent = hasUrgent || (m.IsRepair() && m.Space() > 0 && len(canWait) < len(m.To))
+		hasUrgentCopy := len(canWait) < len(m.To) // There is one cause for each copy that can wait.
+		if m.IsRepair() && m.Space() > 0 && hasUrgentCopy {
+			hasUrgent = true
+		}
 	}
 	if !hasUrgent {
 		return postponement{}

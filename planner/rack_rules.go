@@ -24,7 +24,7 @@ func rackRule(c *clusterModel, want *config.Topic) (rule placement.RackSpread, r
 		return placement.SpreadEven, c.withoutRack(c.eligible(want))
 	case config.SpreadDistinct:
 		return placement.SpreadDistinct, c.withoutRack(c.eligible(want))
-	case config.SpreadDefault:
+	case config.SpreadDefault: // The default is an even spread, unless no live broker has a rack.
 	}
 	alive := c.brokersWhere(func(b *brokerModel) bool { return b.Alive })
 	rackless = c.withoutRack(alive)
@@ -47,7 +47,9 @@ func boundsOf(topo *topology, t *topicModel, p *placement.Partition, rf int, als
 	}
 	eligibleIn := t.eligibleIn
 	if len(p.Lost) > 0 || len(also) > 0 || p.Urgent {
-		eligibleIn = topo.countByDomain(slices.DeleteFunc(slices.Concat(topo.eligibleFor(p, t.rules), also), p.IsDropped))
+		// The topic's counts do not apply, because this partition can use other brokers than the rest.
+		eligible := slices.Concat(topo.eligibleFor(p, t.rules), also)
+		eligibleIn = topo.countByDomain(slices.DeleteFunc(eligible, p.IsDropped))
 	}
 	return t.rules.Bounds(topo.domains, int16(rf), eligibleIn)
 }

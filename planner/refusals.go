@@ -69,7 +69,8 @@ func checkConfigConflicts(c *clusterModel, t *topicModel) {
 		return
 	}
 	configs := plans.NewConfigTransition(t.live, changes, c.configs.inheritance)
-	for _, conflict := range state.ConfigConflicts(configs.After, configs.Before.Is(state.RemoteStorage, true)) {
+	wasTiered := configs.Before.Is(state.RemoteStorage, true)
+	for _, conflict := range state.ConfigConflicts(configs.After, wasTiered) {
 		t.reject("config_conflict", t.source("config."+conflict.Key),
 			fmt.Sprintf("Topic %q: %s", t.name, conflict.Problem),
 			conflict.Advice)

@@ -103,7 +103,7 @@ func needsBroker(topo *topology, t *topicModel, p *state.Partition, b *brokerMod
 	had, has := slices.Contains(before, b.ID), slices.Contains(after, b.ID)
 	shrinks := len(after) < len(before)
 	switch {
-	case t.rules.Partitions[p.ID].Urgent:
+	case t.rules.Partitions[p.ID].Urgent: // It is placed on live brokers, so it waits only if its list just shrinks.
 		return has && shrinks && state.CountWithout(after, before) == 0
 	case has && (!had || shrinks):
 		return true

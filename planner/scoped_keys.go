@@ -53,8 +53,9 @@ func limitToKeys(scope plans.Scope, t *topicModel) {
 	if len(t.keys.factor) == 0 {
 		want.ReplicationFactor = 0
 	}
-	if t.keys.leaders && !t.keys.replicas && len(t.keys.factor) == 0 {
-		want.Replicas.Balance = config.BalanceKeep
+	onlyLeadersMove := t.keys.leaders && !t.keys.replicas && len(t.keys.factor) == 0
+	if onlyLeadersMove {
+		want.Replicas.Balance = config.BalanceKeep // A change of the leaders block must not even out the replicas.
 	}
 	t.want = &want
 }

@@ -14,7 +14,7 @@ func summarize(p *plans.Plan, topics []*topicModel) (s plans.Summary) {
 	s.Add(p.Edits())
 	for _, t := range topics {
 		switch {
-		case t.change != nil, t.outOfScope:
+		case t.change != nil, t.outOfScope: // The edits have counted the topic, or it was not compared.
 		case t.role == roleDeclared:
 			if len(t.errors) == 0 && !t.hasWaiting() && t.keys == nil { // Settings outside of the scope can differ.
 				s.TopicsUnchanged++

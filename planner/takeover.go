@@ -43,13 +43,14 @@ func interimOrder(topo *topology, p *state.Partition, after []state.BrokerID) []
 	before := p.Target()
 	for _, id := range slices.Concat(after[:1], []state.BrokerID{p.Leader}, after, before) {
 		b := topo.broker(id)
-		switch {
-		case !slices.Contains(before, id) || !b.isAllowedToLead() || b.ReplicaState(p) != state.InSync:
-		case id == after[0] && state.SameSet(before, after):
-			return after
-		default:
-			return ledBy(topo, before, id)
+		canLeadNow := slices.Contains(before, id) && b.isAllowedToLead() && b.ReplicaState(p) == state.InSync
+		if !canLeadNow {
+			continue
 		}
+		if id == after[0] && state.SameSet(before, after) {
+			return after // The planned list needs no copy, so it can be submitted at once.
+		}
+		return ledBy(topo, before, id)
 	}
 	return nil
 }
@@ -68,7 +69,12 @@ func keepInterimLeaders(c *clusterModel, t *topicModel) {
 		if !p.InFlight() || !state.SameSet(p.Target(), t.after[i]) || isPinned {
 			continue
 		}
-		if interim := demotionOf(c, t, p, t.after[i]); interim != nil && causeInFlight(c, t, p, true) == "" {
+		interim := demotionOf(c, t, p, t.after[i])
+		if interim == nil {
+			continue
+		}
+		const isOurs = true // demotionOf returns nil for the moves of other tools.
+		if isAwaited := causeInFlight(c, t, p, isOurs) != ""; !isAwaited {
 			t.after[i] = interim
 		}
 	}

@@ -67,6 +67,7 @@ func (n nameList) checkRack(c *clusterModel, t *topicModel, rack string, r *diag
 	isDeclared := slices.ContainsFunc(c.config.Brokers, func(b config.Broker) bool { return b.Rack == rack })
 	switch {
 	case slices.Contains(c.usedRacks(), rack):
+		return
 	case isDeclared || n.onlyLeaders:
 		r.warn("rack_without_brokers", t.name, n.source,
 			fmt.Sprintf("%s names rack %q, which the cluster does not have", n.rule, rack),
@@ -89,6 +90,7 @@ func (n nameList) checkBroker(c *clusterModel, t *topicModel, id state.BrokerID,
 	isDeclared := slices.ContainsFunc(c.config.Brokers, func(b config.Broker) bool { return b.ID == id })
 	switch {
 	case exists:
+		return
 	case isDeclared || n.onlyLeaders:
 		r.warn("broker_not_registered", t.name, n.source,
 			fmt.Sprintf("%s names broker %d, which the cluster does not have", n.rule, id),

@@ -174,9 +174,11 @@ func isMisplaced(c *clusterModel, t *topicModel, p *state.Partition) bool {
 }
 
 func judgeLeader(c *clusterModel, t *topicModel, p *state.Partition) hindrance {
+	// A merged change stays pending until all replicas could lead, even if the leader is as declared for now.
 	mayDiffer := c.scope.ByKeys || declaredLeader(c.topology, t, int(p.ID)) != t.after[p.ID][0]
-	switch rules := &t.rules.Partitions[p.ID]; {
-	case !mayDiffer, t.want.Replicas.Pin[p.ID] != nil:
+	rules := &t.rules.Partitions[p.ID]
+	switch {
+	case !mayDiffer, t.want.Replicas.Pin[p.ID] != nil: // The leader is right, or judgeReplicas judges the pin.
 	case t.hasObservers:
 		return hindrance{plans.Exempt, whyUnchanged(c, t, p).why}
 	case rules.Frozen, len(c.alive(t.after[p.ID])) < len(t.after[p.ID]):
@@ -189,8 +191,10 @@ func judgeLeader(c *clusterModel, t *topicModel, p *state.Partition) hindrance {
 
 // judgeSuccessors keeps a merged change pending while the followers of a list cannot be reordered yet.
 func judgeSuccessors(c *clusterModel, t *topicModel, p *state.Partition) hindrance {
-	switch after := t.after[p.ID]; {
+	after := t.after[p.ID]
+	switch {
 	case !c.scope.ByKeys, !t.changeable(), slices.Equal(after, orderOfSuccessors(c.topology, t, p, after)):
+		return hindrance{}
 	case p.InFlight():
 		return hindrance{plans.Temporary, "a move must end first"}
 	case !c.broker(after[0]).ReplicaState(p).CanLead():
@@ -264,8 +268,12 @@ func judgeDemotion(c *clusterModel, b *brokerModel, t *topicModel, p *state.Part
 	return whyUnchanged(c, t, p)
 }
 
+// judgeLastPlace says why a demoted broker is not yet the last follower of a partition.
 func judgeLastPlace(c *clusterModel, b *brokerModel, t *topicModel, p *state.Partition) hindrance {
-	if at := slices.Index(t.after[p.ID], b.ID); at < 1 || at == len(t.after[p.ID])-1 {
+	after := t.after[p.ID]
+	position := slices.Index(after, b.ID)
+	isFollower, isLast := position > 0, position == len(after)-1
+	if !isFollower || isLast {
 		return hindrance{}
 	}
 	return judgeSuccessors(c, t, p)
@@ -277,7 +285,8 @@ func judgePromotion(c *clusterModel, b *brokerModel, t *topicModel, p *state.Par
 	after := t.after[p.ID]
 	restarting := slices.IndexFunc(after, func(id state.BrokerID) bool { return c.broker(id).isRestarting() })
 	switch {
-	case slices.Index(after, b.ID) < 1:
+	case slices.Index(after, b.ID) < 1: // The broker is not a follower of the partition.
+		return hindrance{}
 	case restarting >= 0:
 		return brokerDown(plans.Temporary, after[restarting])
 	case b.ReplicaState(p) == state.Lagging:
@@ -323,6 +332,7 @@ func unmetOfLogDir(
 func unmetOfBalance(b *plans.Balance) []plans.Unmet {
 	switch {
 	case b == nil:
+		return nil
 	case len(b.PausedFor) > 0:
 		reason := phrase.Brokers(b.PausedFor) + " must be back first"
 		return []plans.Unmet{{Key: plans.BalanceKey, State: plans.Temporary, Reason: reason}}

@@ -28,9 +28,11 @@ func (u unmovableTopics) addFrom(p *plans.Plan) (added bool) {
 	for _, d := range p.Diagnostics {
 		address := plans.Address(d.Address)
 		name, isTopic := address.Topic()
-		if _, isKnown := u[name]; d.Severity != diag.SeverityError || !isTopic || isKnown {
+		_, isKnown := u[name]
+		if d.Severity != diag.SeverityError || !isTopic || isKnown {
 			continue
 		}
+		// The error of a topic in the scope stops the plan, unless it is about placement and a broker block has work.
 		canStay := !p.Scope.Has(address) || (forBrokers && isPlacementError(d))
 		if p.Scope.ByKeys { // A merge first leaves out the topic's own moves, which may have caused the error.
 			canStay = !slices.ContainsFunc(p.Scope.KeysOf(address), plans.Key.CanMove)

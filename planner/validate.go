@@ -31,6 +31,7 @@ func validateTopics(c *clusterModel, topics []*topicModel, refused map[string]er
 		checkInternalTopic(t)
 		switch {
 		case len(t.errors) > 0:
+			continue
 		case t.live == nil && isUnread(c.snapshot, state.PartTopic, t.name):
 			rejectHidden(c, t)
 		case t.role == roleAbsent:
@@ -85,10 +86,12 @@ func checkCordon(c *clusterModel, b *config.Broker, r *diagnostics) {
 	_, canCordon := live.Config[state.CordonConfig]
 	dirs, dirsUnread := c.snapshot.FindUnread(state.PartLogDirs, fmt.Sprint(b.ID))
 	configs, configsUnread := c.snapshot.FindUnread(state.PartBrokerConfig, fmt.Sprint(b.ID))
-	why := dirs
+	mayCordon := canCordon || configsUnread
+	var why state.Unread
 	switch {
-	case dirsUnread && (configsUnread || canCordon):
-	case configsUnread && live.Cordoned != b.Drain:
+	case dirsUnread && mayCordon: // It is unknown whether the broker is cordoned.
+		why = dirs
+	case configsUnread && live.Cordoned != b.Drain: // The cordon differs, but the broker may not support cordons.
 		why = configs
 	default:
 		return
@@ -278,8 +281,10 @@ func checkMinISR(c *clusterModel, t *topicModel) {
 	_, declares := t.want.Config[state.MinISRConfig]
 	// The plan resets the topic's override, and the inherited value is higher.
 	inheritsMore := !declares && t.live != nil && minimum > c.configs.minISR(t.live.Config)
+	isFactorUnknown := c.snapshot.NotOffered.Replicas && t.want.ReplicationFactor == 0
+	lowersFactor := t.want.ReplicationFactor != 0 && rf < orEmpty(t.live).ReplicationFactor()
 	switch {
-	case c.snapshot.NotOffered.Replicas && t.want.ReplicationFactor == 0:
+	case isFactorUnknown:
 		if inheritsMore && c.declaredFactor(t) < minimum {
 			t.reject("rf_below_min_isr", t.source(attribute),
 				fmt.Sprintf("Topic %q would inherit min.insync.replicas = %d, and may have fewer replicas",
@@ -290,7 +295,7 @@ func checkMinISR(c *clusterModel, t *topicModel) {
 		return
 	case declares:
 		attribute = "config." + state.MinISRConfig
-	case !inheritsMore && (t.want.ReplicationFactor == 0 || rf >= orEmpty(t.live).ReplicationFactor()):
+	case !inheritsMore && !lowersFactor:
 		return // Nothing in the declaration makes the topic worse.
 	}
 	if minimum <= rf {
@@ -458,8 +463,11 @@ func checkLogDirBlocks(b *brokerModel, r *diagnostics) {
 		paths = append(paths, d.Path)
 	}
 	for _, block := range b.logDirBlocks {
-		switch dir := b.LogDir(block.Path); {
-		case !block.Empties():
+		if !block.Empties() {
+			continue
+		}
+		dir := b.LogDir(block.Path)
+		switch {
 		case b.LogDirs == nil:
 			r.failAbout(plans.BrokerAddress(b.ID), "log_dirs_unknown", block.Source,
 				fmt.Sprintf("The log dirs of broker %d are unknown", b.ID),

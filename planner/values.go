@@ -108,6 +108,7 @@ func removeValuesOf(
 	p.Values = slices.DeleteFunc(p.Values, func(c plans.ValueChange) bool { return c.Principal() == absent.Name })
 	for _, kind := range lists.Filter(state.ValueKinds, func(k *state.ValueKind) bool { return k.PrincipalOf != nil }) {
 		set := s.Values[kind.Block]
+		// A hosted cluster that denies access to these values counts as not offering them.
 		hasNone := set != nil && (set.NotOffered || (set.Denied && d.Cluster.Hosted))
 		if !set.IsKnown() && !hasNone {
 			r.warnAbout(key.Address, plans.ValuesUnknown, absent.Source,
@@ -196,8 +197,10 @@ func checkJournalLimits(
 ) {
 	for _, v := range c.Values {
 		key := c.Kind().Key(v.Name).Topic
+		// A journal topic that does not exist yet will inherit the default, too.
 		inherits := j.Backend == config.KafkaJournal && (s.Topic(j.Topic) == nil || slices.Contains(v.Topics, j.Topic))
-		if lowest := journalLimits[key]; inherits && v.After != nil && plans.ParseLimit(*v.After) < lowest {
+		lowest := journalLimits[key]
+		if inherits && v.After != nil && plans.ParseLimit(*v.After) < lowest {
 			r.failAbout(plans.EntityAddress(c.Entity), plans.ValueUnsafe, b.At(v.Name),
 				fmt.Sprintf("%s = %s would keep ballast from writing its journal", v.Name, *v.After),
 				fmt.Sprintf("Topic %q inherits it, so no later run could undo the change. ", j.Topic)+
@@ -217,7 +220,7 @@ func withValues(s *state.Snapshot, changes []plans.ValueChange) *state.Snapshot 
 	for i := range changes {
 		c := &changes[i]
 		if set := out.Values[c.Block]; set.IsKnown() {
-			if set == s.Values[c.Block] {
+			if set == s.Values[c.Block] { // Copy the snapshot's set before its first change.
 				set = &state.ValueSet{Entities: map[string]map[string]string{}}
 				maps.Copy(set.Entities, s.Values[c.Block].Entities)
 				out.Values[c.Block] = set

@@ -133,8 +133,9 @@ func (b *balancer) pick(from, to *Dir, budget int64) (index int, found bool) {
 	deficit := (b.mean - to.utilization()) * float64(to.Total)
 	ideal := min(int64(min(surplus, deficit)), most)
 
-	smallest := countUpTo(replicas, int64(minMoveSize*float64(from.Total)))
-	index = max(countUpTo(replicas, ideal)-1, smallest)
+	firstWorthMoving := countUpTo(replicas, int64(minMoveSize*float64(from.Total)))
+	lastWithinIdeal := countUpTo(replicas, ideal) - 1
+	index = max(lastWithinIdeal, firstWorthMoving)
 	return index, index < len(replicas) && replicas[index].Size <= most
 }
 

@@ -67,12 +67,12 @@ func (b *Broker) WaitsForSpace() bool {
 // solution. If it finds none, it sets BlockedBy of the moves that do not fit in the given order.
 func Order(moves []*Move) {
 	planned := func(r *Replica) *Dir { return r.To }
-	t, found := search(moves, planned, false)
+	t, found := search(moves, planned, waitForPreferred)
 	if !found {
-		t, found = search(moves, planned, true)
+		t, found = search(moves, planned, takeAnyDir)
 	}
 	if !found {
-		if packed, found := search(moves, packTightly(t.waiting), false); found {
+		if packed, found := search(moves, packTightly(t.waiting), waitForPreferred); found {
 			t = packed
 		}
 	}
@@ -89,16 +89,24 @@ func Order(moves []*Move) {
 	}
 }
 
+// dirFallback says what a copy does if its preferred log dir lacks the space.
+type dirFallback int
+
+const (
+	waitForPreferred dirFallback = iota
+	takeAnyDir
+)
+
 // search tries several orders. After each failure, it delays the moves that have taken the space of blocked moves. It
 // returns the trial that succeeds, or else the trial with the given order.
-func search(moves []*Move, preferred func(*Replica) *Dir, takesAnyDir bool) (t *trial, found bool) {
+func search(moves []*Move, preferred func(*Replica) *Dir, fallback dirFallback) (t *trial, found bool) {
 	const maxTrials = 8
 	var first *trial
 	moves = slices.Clone(moves)
 	delays := map[*Move]int{}
 	for range maxTrials {
-		t = &trial{preferred: preferred, takesAnyDir: takesAnyDir}
-		if t.run(moves) {
+		t = &trial{preferred: preferred, fallback: fallback}
+		if allFit := t.run(moves); allFit {
 			return t, true
 		}
 		first = cmp.Or(first, t)
@@ -134,8 +142,7 @@ func packTightly(brokers map[*Broker][]*Move) func(*Replica) *Dir {
 type trial struct {
 	// preferred returns the log dir for a copy, or nil if any will do.
 	preferred func(*Replica) *Dir
-	// takesAnyDir means that a copy does not wait for its preferred log dir if another one has space.
-	takesAnyDir bool
+	fallback  dirFallback
 
 	// started has the moves with copies, in their order.
 	started []*Move
@@ -205,12 +212,13 @@ func (t *trial) free(d *Dir) int64 { return d.FreeAtStart() - t.growth[d] }
 // choose returns the log dir in which a copy can start now, or nil.
 func (t *trial) choose(c Copy) (best *Dir) {
 	fits := func(d *Dir) bool { return c.Broker.fits(c.Replica.Size, d, t.free(d)) }
-	switch preferred := t.preferred(c.Replica); {
-	case preferred == nil:
-	case fits(preferred):
-		return preferred
-	case !t.takesAnyDir:
-		return nil
+	if preferred := t.preferred(c.Replica); preferred != nil {
+		if fits(preferred) {
+			return preferred
+		}
+		if t.fallback == waitForPreferred {
+			return nil
+		}
 	}
 	for _, d := range c.Broker.Dirs {
 		if fits(d) && (best == nil || t.free(d) > t.free(best)) {

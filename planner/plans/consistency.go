@@ -32,6 +32,7 @@ func checkChanges(changes []Change) error {
 func (c *Change) checkAction() error {
 	switch {
 	case c.Action == Update:
+		return nil
 	case c.Action != Create && c.Action != Delete:
 		return fmt.Errorf("%q is not an action", c.Action)
 	case c.Partitions == nil, c.ReplicationFactor == nil:
@@ -93,8 +94,10 @@ func (a *Assignment) isPartWay(list []state.BrokerID) bool {
 	added, dropped := state.Without(list, a.Before), state.Without(a.Before, list)
 	hasNoRepeats := len(slices.Compact(slices.Sorted(slices.Values(list)))) == len(list)
 	keepsFactor := hasNoRepeats && len(list) == len(a.Before)
-	isPlanned := state.CountWithout(added, a.After) == 0 && state.CountWithout(dropped, a.After) == len(dropped)
-	return keepsFactor && isPlanned && len(added) > 0 && len(added) < a.Copies()
+	addsOnlyPlanned := state.CountWithout(added, a.After) == 0
+	dropsOnlyPlanned := state.CountWithout(dropped, a.After) == len(dropped)
+	hasSomeCopies := len(added) > 0 && len(added) < a.Copies()
+	return keepsFactor && addsOnlyPlanned && dropsOnlyPlanned && hasSomeCopies
 }
 
 // checkLosses checks that a config change has a description of lost records if and only if it loses

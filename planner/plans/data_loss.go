@@ -53,11 +53,13 @@ func (t ConfigTransition) Loss(key string) RecordLoss {
 	case state.CleanupPolicy:
 		return t.lostToNewPolicy()
 	case state.RemoteStorage:
-		if !t.Before.Is(key, false) && !t.After.Is(key, true) {
+		mayTurnOff := !t.Before.Is(key, false) && !t.After.Is(key, true)
+		if mayTurnOff {
 			return RecordLoss{{Rule: LossOfTieredStorage}}
 		}
 	case state.UncleanElection:
-		if !t.Before.Is(key, true) && !t.After.Is(key, false) {
+		mayTurnOn := !t.Before.Is(key, true) && !t.After.Is(key, false)
+		if mayTurnOn {
 			return t.lostToUncleanElection()
 		}
 	}
@@ -124,7 +126,8 @@ func (t ConfigTransition) lostToNewPolicy() (loss RecordLoss) {
 		return RecordLoss{{Rule: LossUnknown}}
 	}
 	if gains("delete") {
-		loss = append(t.beyondLimit(state.RetentionMs, math.MaxInt64), t.beyondLimit(state.RetentionBytes, math.MaxInt64)...)
+		const noLimit = math.MaxInt64 // Retention had no effect without "delete".
+		loss = append(t.beyondLimit(state.RetentionMs, noLimit), t.beyondLimit(state.RetentionBytes, noLimit)...)
 	}
 	for i := range loss {
 		loss[i].EvenLatest = true

@@ -40,7 +40,8 @@ func (t *AccessTransition) brokerLockouts() (found []diag.Diagnostic) {
 	acls := slices.Concat(t.Before.On(state.WholeCluster), t.After.On(state.WholeCluster))
 	var all []lostRight
 	for _, principal := range lists.SortedUnique(lists.Map(acls, func(acl state.ACL) string { return acl.Principal })) {
-		all = append(all, t.lostRights(principal, state.WholeCluster, false, state.OpClusterAction)...)
+		const isOpen = false // firstClusterACLLockouts covers a cluster that allows access by default.
+		all = append(all, t.lostRights(principal, state.WholeCluster, isOpen, state.OpClusterAction)...)
 	}
 	for _, same := range lists.GroupBy(all, func(l lostRight) state.ACL { return l.cause }) {
 		names := slices.Compact(lists.Map(same, func(l lostRight) string { return l.Principal }))
@@ -64,7 +65,8 @@ func (t *AccessTransition) firstClusterACLLockouts() (found []diag.Diagnostic) {
 	servesBrokers := slices.ContainsFunc(after, func(acl state.ACL) bool { return acl.Operation == state.OpClusterAction })
 	servesBallast := slices.ContainsFunc(own, func(principal string) bool { return after.Allow(principal, state.OpAlter) })
 	grants, _ := ChangedACLs(t.plan.Access)
-	if _, denials := SplitDenials(grants); servesBrokers && servesBallast && len(denials) == 0 {
+	_, denials := SplitDenials(grants)
+	if servesBrokers && servesBallast && len(denials) == 0 {
 		return nil
 	}
 	const why = "It adds the cluster's first ACL, and allow.everyone.if.no.acl.found seems to be true. " +
@@ -123,8 +125,8 @@ func (c *AccessChange) locksOutBallast(detail string) diag.Diagnostic {
 // ballast runs there.
 func (t *AccessTransition) bansUnknownHost(lost lostRight) bool {
 	isFromThere := func(acl state.ACL) bool { return acl.Host != state.Wildcard && acl.Matches(lost.Attempt) }
-	return lost.cause.Deny && lost.cause.Principal == state.AnyUser && lost.cause.Host != state.Wildcard &&
-		!slices.ContainsFunc(t.Before.On(lost.resource), isFromThere)
+	bansOneHost := lost.cause.Deny && lost.cause.Principal == state.AnyUser && lost.cause.Host != state.Wildcard
+	return bansOneHost && !slices.ContainsFunc(t.Before.On(lost.resource), isFromThere)
 }
 
 // usedOperations are the operations that ballast uses outside of its journal. docs/guides/connect.md lists them.
@@ -151,6 +153,7 @@ func (t *AccessTransition) lostByBallast() (lost []lostRight) {
 		isOpen := isAdmin && t.showsUnprotected && slices.Contains(t.live.Access.Reader, principal)
 		// If access is allowed by default and the cluster resource has no ACL, ballast may rely on that default.
 		mayRelyOnOpen := t.SeemsOpen && len(t.Before.On(state.WholeCluster)) == 0
+		// A super user loses nothing. So a loss counts only if something suggests that the principal depends on ACLs.
 		counts := func(l lostRight) bool {
 			endsOpenAccess := l.cause.Deny || !l.cause.Matches(l.Attempt)
 			return isAdmin || l.cause.Principal == principal || (mayRelyOnOpen && endsOpenAccess)
@@ -194,7 +197,7 @@ func (t *AccessTransition) neededRights() map[state.Resource][]state.Operation {
 		needIf(r.Kind != state.OnGroup, r, state.OpDescribe, state.OpDescribeConfigs)
 	}
 	for _, right := range journalRights(t.plan.Journal) {
-		needIf(true, right.Resource, right.Operation)
+		needed[right.Resource] = append(needed[right.Resource], right.Operation)
 	}
 	configuresBrokers := len(t.plan.Values)+len(t.plan.LogDirMoves) > 0 ||
 		slices.ContainsFunc(t.plan.Brokers, func(b Broker) bool { return b.Cordons != nil })

@@ -39,8 +39,10 @@ func TemporaryMinISRFor(c *Change, s *state.Snapshot, minISR int) *TemporaryMinI
 		if len(a.Before) == 0 || a.Partition < 0 || int(a.Partition) >= len(t.Partitions) {
 			continue
 		}
-		replicas := t.Partitions[a.Partition].Target()
-		if p := &t.Partitions[a.Partition]; a.Origin != nil && !state.SameSet(replicas, a.After) {
+		p := &t.Partitions[a.Partition]
+		replicas := p.Target()
+		if a.Origin != nil && !state.SameSet(replicas, a.After) {
+			// Apply cancels the running move first, so the new move starts from the old replicas.
 			replicas = state.Without(p.Replicas, p.Adding)
 		}
 		if len(replicas) < hold.Value && len(state.Without(a.After, replicas)) > 0 {
@@ -77,5 +79,6 @@ func RestoresWrites(s *state.Snapshot, p *state.Partition, after []state.BrokerI
 	online := func(replicas []state.BrokerID) int {
 		return len(lists.Filter(replicas, func(id state.BrokerID) bool { return s.Broker(id).ReplicaState(p).Online() }))
 	}
-	return minISR > 0 && !s.Writable(p, minISR) && online(after) > online(state.Without(p.Replicas, p.Adding))
+	refusesWrites := minISR > 0 && !s.Writable(p, minISR)
+	return refusesWrites && online(after) > online(state.Without(p.Replicas, p.Adding))
 }

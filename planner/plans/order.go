@@ -148,6 +148,7 @@ func (o *stepBuilder) addCordonsAndDemotions(brokers []Broker, demotions []Step)
 		s := Step{Kind: Cordon, Address: BrokerAddress(b.ID), Broker: &b.ID, Cordon: b.Cordons}
 		switch {
 		case b.Cordons == nil:
+			continue
 		case !*b.Cordons:
 			o.uncordons[b.ID] = o.add(s)
 		case len(demotions) > 0:
@@ -298,6 +299,7 @@ func (o *stepBuilder) addReassign(c *Change, moving []*InFlight, configID int) i
 func reassignmentOf(topic string, a *Assignment, running *InFlight) (m Move, isNeeded bool) {
 	m = moveOf(topic, a)
 	if a.Interim != nil && (running != nil || slices.Equal(a.Before, a.After)) {
+		// The demotion has reordered the list by now, and the step continues from that order.
 		m.Before = a.Interim
 	}
 	isAwaited := a.Interim != nil && running != nil && running.Wanted

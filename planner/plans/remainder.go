@@ -192,7 +192,8 @@ func (e *Edit) compareBroker(live *state.Snapshot) Unmet {
 		}
 		return unmetIf(path != m.To, Conflict, "%s is now in %q, not in %q", m.TopicPartition, path, m.To)
 	}
-	switch cordon := b.Config[state.CordonConfig].Value; {
+	cordon := b.Config[state.CordonConfig].Value
+	switch {
 	case b.Config == nil:
 		return Unmet{State: Unverified, Reason: "its cordon cannot be read"}
 	case *e.Broker.Cordons: // Operators such as Strimzi's remove cordons, which does no harm by itself.

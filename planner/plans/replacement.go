@@ -41,10 +41,14 @@ func (m RunningMove) ReplacementBy(after []state.BrokerID) Replacement {
 	target := m.Target()
 	added := state.Without(m.Adding, m.Removing)
 	kept := lists.Filter(added, func(id state.BrokerID) bool { return slices.Contains(after, id) })
+	// The new list keeps the result of the move if it has all that the move adds, and nothing that the move removes.
 	keepsResult := len(kept) == len(added) && state.CountWithout(m.Removing, after) == len(m.Removing)
-	canCancel := len(m.Inherited) == 0 && state.CountWithout(kept, m.ISR) == len(kept)
-	isCopyingKept := state.CountWithout(kept, m.ISR) > 0
-	isRepairing := isCopyingKept && m.allOnline(added) && !slices.ContainsFunc(m.Removing, m.IsOnline)
+	stillCopying := state.CountWithout(kept, m.ISR)
+	// A cancel must not discard a finished copy that the new list needs.
+	canCancel := len(m.Inherited) == 0 && stillCopying == len(kept)
+	removesOnlyOffline := !slices.ContainsFunc(m.Removing, m.IsOnline)
+	isRepairing := stillCopying > 0 && m.allOnline(added) && removesOnlyOffline
+	addsAndDrops := state.CountWithout(after, m.Replicas) > 0 && state.CountWithout(m.Replicas, after) > 0
 	switch {
 	case keepsResult && m.allOnline(state.Without(target, after)):
 		return FinishFirst // Finishing wastes no copy, and delays no repair.
@@ -52,7 +56,7 @@ func (m RunningMove) ReplacementBy(after []state.BrokerID) Replacement {
 		return FinishFirst // Another copy would only slow this one down. Once it is in sync, a Retarget can follow.
 	case len(kept) == 0 && canCancel:
 		return CancelFirst
-	case state.CountWithout(after, m.Replicas) > 0 && state.CountWithout(m.Replicas, after) > 0:
+	case addsAndDrops:
 		return Retarget
 	case m.allOnline(target), isRepairing:
 		return FinishFirst
@@ -76,12 +80,14 @@ func WithCopies(s *state.Snapshot, copies map[state.TopicPartition][]state.Broke
 	out.Topics = slices.Clone(s.Topics)
 	isCloned := map[string]bool{}
 	for tp, brokers := range copies {
-		if t := out.Topic(tp.Topic); !isCloned[tp.Topic] {
+		if !isCloned[tp.Topic] {
+			t := out.Topic(tp.Topic)
 			t.Partitions = slices.Clone(t.Partitions)
 			isCloned[tp.Topic] = true
 		}
 		p := out.Partition(tp)
-		p.Adding = slices.Sorted(slices.Values(slices.Concat(brokers, state.Without(p.Adding, brokers))))
+		adding := slices.Concat(brokers, state.Without(p.Adding, brokers))
+		p.Adding = slices.Sorted(slices.Values(adding))
 	}
 	return &out
 }

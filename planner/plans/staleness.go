@@ -102,14 +102,15 @@ func (s *staleCheck) checkTopic(c *Change) {
 // before the change or as after it.
 func (s *staleCheck) checkPartitions(subject string, c *Change, t *state.Topic) {
 	count := len(t.Partitions)
-	grows := c.Partitions != nil && count != c.Partitions.After
-	if grows && (c.Action == Create || count != c.Partitions.Before) {
+	mustStillGrow := c.Partitions != nil && count != c.Partitions.After
+	// Any other number than the planned one must be the old one. A topic that the plan creates has no old number.
+	if mustStillGrow && (c.Action == Create || count != c.Partitions.Before) {
 		s.compare(subject, phrase.Count(c.Partitions.Before, "partition"), phrase.Count(count, "partition"))
 		return
 	}
 	for i := range c.Assignments {
 		a := &c.Assignments[i]
-		if grows && len(a.Before) == 0 {
+		if mustStillGrow && len(a.Before) == 0 {
 			s.placesReplicas = true
 			continue
 		}
@@ -146,6 +147,7 @@ func (s *staleCheck) checkConfigs(subject string, c *Change, t *state.Topic) {
 		}
 		switch {
 		case key.Same(now, planned):
+			continue
 		case c.Action == Create && t.Config != nil: // Somebody else has created the topic, with other configs.
 			s.report(subject+", "+name, "no topic", "a topic where it is "+key.ShowApart(now, planned)[0])
 		case !key.Same(now, old):

@@ -58,7 +58,9 @@ func (p *Plan) IsIncomplete() bool { return slices.ContainsFunc(p.Unmet, Unmet.F
 
 // UnmetAddresses returns the addresses that make the plan incomplete, sorted.
 func (p *Plan) UnmetAddresses() []Address {
-	return Only(lists.Map(lists.Filter(p.Unmet, Unmet.Fails), func(u Unmet) Address { return u.Address })...).Addresses
+	failing := lists.Filter(p.Unmet, Unmet.Fails)
+	addresses := lists.Map(failing, func(u Unmet) Address { return u.Address })
+	return Only(addresses...).Addresses
 }
 
 // StillHasReplicas is the reason of an unfinished drain. It is a format for the result of PartitionWords.

@@ -270,6 +270,7 @@ func (w *Window) withFreeSlots(waiting []*Move) []int {
 		for _, b := range m.To {
 			isTaken = isTaken || w.in[b].largeCopies >= slots
 		}
+		// PerBroker does not hold back an emergency, a move without copies, or a copy that may be small.
 		if !isTaken || isEmergency || len(m.To) == 0 || m.Bytes <= w.bytesPerRound(m.To[0]) {
 			w.open = append(w.open, i)
 		}
@@ -346,7 +347,8 @@ func (w *Window) fitsBrokerLimits(m *Move) bool {
 		if t.hasExtraSlot(m) {
 			return share > float64(m.WriteRate)
 		}
-		if w.waitsForSingleCopy(b, t) || share <= float64(max(t.maxWriteRate, m.WriteRate)) {
+		starvesCopy := share <= float64(max(t.maxWriteRate, m.WriteRate))
+		if w.waitsForSingleCopy(b, t) || starvesCopy {
 			return false
 		}
 		return t.largeCopies+copies <= w.PerBroker && t.bytes+int64(copies)*m.size() <= w.Bytes

@@ -56,7 +56,7 @@ func (s *simulator) run() Simulation {
 			// More moves can start before any time passes.
 		case len(s.active) > 0:
 			s.advance()
-		case s.leaderChanges > 0:
+		case s.leaderChanges > 0: // Nothing runs, so wait until leaders can change again.
 			s.Seconds = s.intervalEnd
 		default:
 			return s.Simulation // The limits allow no move at all.
@@ -257,7 +257,7 @@ func (s *simulator) considerEnds(queue []int) {
 	for _, end := range [][]int{front, back} {
 		for _, i := range end {
 			switch {
-			case s.stages[i] != inQueue:
+			case s.stages[i] != inQueue: // The move was considered before.
 			case s.disks.HasSpace(i) || s.moves[i].turn() == 0:
 				s.addCandidate(i)
 			default:
@@ -281,10 +281,14 @@ func (s *simulator) dequeueStarted(queue *[]int) {
 	hasStarted := func(i int) bool { return s.stages[i] == isStarted }
 	front, back := s.ends(*queue)
 	frontLeft, backLeft := slices.DeleteFunc(front, hasStarted), slices.DeleteFunc(back, hasStarted)
-	if hasMiddle := len(*queue) > len(front)+len(back); hasMiddle && min(len(frontLeft), len(backLeft)) == 0 {
+	hasMiddle := len(*queue) > len(front)+len(back)
+	isEndUsedUp := len(frontLeft) == 0 || len(backLeft) == 0
+	if hasMiddle && isEndUsedUp {
 		s.seesNewMoves = true
 	}
-	*queue = (*queue)[len(front)-len(frontLeft) : len(*queue)-len(back)+len(backLeft)]
+	// DeleteFunc has left a gap after each end. Cut off the one at the back, and close the other by shifting the front.
+	startedInFront, startedInBack := len(front)-len(frontLeft), len(back)-len(backLeft)
+	*queue = (*queue)[startedInFront : len(*queue)-startedInBack]
 	copy(*queue, frontLeft)
 	s.considerEnds(*queue)
 }
