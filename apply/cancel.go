@@ -49,15 +49,7 @@ func Cancel(ctx context.Context, e Env, all bool) (CancelResult, error) {
 		return CancelResult{}, err
 	}
 	defer s.End()
-	err = s.Preempt()
-	if err == nil {
-		err = s.Observe(moves.CancelTimeout)
-	}
-	if err == nil {
-		// Read the metadata a second time, in case the first answer lacked a topic.
-		err = moves.ObserveMoves(s)
-	}
-	if err != nil {
+	if err := preemptAndObserve(s); err != nil {
 		return CancelResult{}, err
 	}
 	if all && s.View.DeniesMoves() {
@@ -110,6 +102,18 @@ func Cancel(ctx context.Context, e Env, all bool) (CancelResult, error) {
 		res.Exit = ExitStopped
 	}
 	return res, nil
+}
+
+// preemptAndObserve takes the lock from the run that holds it, and reads the moves in progress.
+func preemptAndObserve(s *session.Session) error {
+	if err := s.Preempt(); err != nil {
+		return err
+	}
+	if err := s.Observe(moves.CancelTimeout); err != nil {
+		return err
+	}
+	// Read the metadata a second time, in case the first answer lacked a topic.
+	return moves.ObserveMoves(s)
 }
 
 func warnOfUnknownOrder(s *session.Session, partitions []state.TopicPartition) {
@@ -176,9 +180,12 @@ func lastKnownReplicas(s *session.Session) map[state.TopicPartition][]state.Brok
 	}
 	for _, step := range p.Steps {
 		for _, m := range step.Moves {
-			if step.Kind == plans.Reassign && !s.Recorded.Ended[m.Key()] {
+			switch {
+			case step.Kind == plans.Reassign && !s.Recorded.Ended[m.Key()]:
 				out[m.Key()] = m.Before
-			} else if step.Kind != plans.ElectLeaders || out[m.Key()] == nil {
+			case step.Kind == plans.ElectLeaders && out[m.Key()] != nil:
+				// An election changes no replicas, so the list from the partition's earlier step stays.
+			default:
 				out[m.Key()] = m.After
 			}
 		}
@@ -211,7 +218,8 @@ func endCancel(s *session.Session, temp *settings.Settings, res *CancelResult) e
 	if err := temp.ReleaseAll(wanted); err != nil {
 		return err
 	}
-	if len(res.Refused) > 0 || len(s.Recorded.Moves) > len(res.Repairs) || s.Recorded.Complete() {
+	onlyRepairsRemain := len(res.Refused) == 0 && len(s.Recorded.Moves) <= len(res.Repairs)
+	if !onlyRepairsRemain || s.Recorded.Complete() {
 		return nil
 	}
 	return s.Record(journal.Record{Kind: journal.KindEnd, Holder: &s.Holder, Cancelled: true})

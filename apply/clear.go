@@ -81,7 +81,7 @@ func chooseThrottles(
 		asked[t.Key()] = true
 		broker, limitsRefill := ofRefills[t.Key()]
 		switch {
-		case seen:
+		case seen: // It is a cluster-wide default, which another broker has already reported.
 		case t.Ours && s.Recorded.Unfinished():
 			kept++
 		case limitsRefill:
@@ -172,7 +172,8 @@ func removeThrottles(
 		return nil, err
 	}
 	records = lists.Filter(records, func(r temporary.Setting) bool {
-		return temporary.Release(r, shown[r.Key].Observed, 0) == temporary.Restore
+		const inheritedMinISR = 0 // It does not matter for a throttle.
+		return temporary.Release(r, shown[r.Key].Observed, inheritedMinISR) == temporary.Restore
 	})
 	errs, err := temp.Alter(journal.OpRestore, records, settings.PriorValue)
 	if err != nil {

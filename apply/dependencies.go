@@ -120,10 +120,11 @@ func (s *stepTasks) updateTask(i int) {
 func stateOf(tasks ...*step.Task) (s stepState) {
 	for _, t := range tasks {
 		switch {
-		case t == nil, t.Status == step.Succeeded:
+		case t == nil, t.Status == step.Succeeded: // Nothing has to wait for it.
 		case t.Active():
 			_, copies := t.Kind.(step.Copier) // A copy that is late may have been cancelled.
-			s.onlyLate = t.Late && !copies && (s.onlyLate || !s.active)
+			othersAreOnlyLate := s.onlyLate || !s.active
+			s.onlyLate = t.Late && !copies && othersAreOnlyLate
 			s.active = true
 		case s.unmetNeed == nil:
 			s.unmetNeed = t

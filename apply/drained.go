@@ -57,7 +57,10 @@ func awaitEmptyLogDirs(s *session.Session, id state.BrokerID, deadline time.Time
 		if empty || !s.Clock.Now().Before(deadline) {
 			return message
 		}
-		if s.Sleep(s.Poll.Every(500*time.Millisecond, 1)) != nil || s.Observe(0) != nil {
+		if err := s.Sleep(max(500*time.Millisecond, s.Poll.Rounds(1))); err != nil {
+			return message
+		}
+		if err := s.Observe(0); err != nil {
 			return message
 		}
 	}

@@ -21,7 +21,7 @@ func fullDisks(l *loop) (warnings []string) {
 	}
 	now, err := l.session.Cluster.Snapshot(l.session.ReadCtx)
 	if err != nil {
-		now = &state.Snapshot{}
+		now = &state.Snapshot{} // The run's last readings then decide alone.
 	}
 	now.MeasureGrowth(l.job.Initial.Snapshot, l.session.Clock.Now().Sub(l.job.Initial.At))
 	for tp, rate := range l.disks.WriteRates {
@@ -29,10 +29,11 @@ func fullDisks(l *loop) (warnings []string) {
 			p.WriteRate = state.KnownRate(rate)
 		}
 	}
-	forecast := state.NewDiskForecast(now, now, nil)
+	forecast := state.NewDiskForecast(now, now, nil) // The run is over, so the live cluster is also the planned one.
 	var filling, nearlyFull []fullDisk
 	for _, dir := range suspects {
-		switch d := newFullDisk(dir, forecast.LogDir(dir.Broker, dir.Path)); {
+		d := newFullDisk(dir, forecast.LogDir(dir.Broker, dir.Path))
+		switch {
 		case d.fills && d.left <= findings.FullSoon:
 			filling = append(filling, d)
 		case d.NearlyFull():

@@ -133,8 +133,11 @@ func (w *lagWatch) update(tasks []*step.Task) {
 // isUnseen reports whether a task is late, or is in progress although some brokers are late to learn of it.
 func (w *lagWatch) isUnseen(t *step.Task) bool {
 	seen := w.watched[t]
-	if seen == nil || t.Late {
-		return seen != nil
+	if seen == nil {
+		return false
+	}
+	if t.Late {
+		return true
 	}
 	isLate := len(seen.behind) > 0 && seen.asked.Sub(seen.since) >= session.LateAfter
 	return isLate && t.Seen == step.StageInProgress && !w.isOverdue(seen.since)

@@ -165,7 +165,7 @@ func (l *loop) finish() error {
 		for _, t := range q.tasks {
 			isWaiting := t.Status == step.Pending && (t.Blocked() || t.Turn == step.FarBack)
 			switch {
-			case t.Finished():
+			case t.Finished(): // It is reported below.
 			case isWaiting && !isSweep:
 				t.Seen = step.StageUnknown // It cannot start without a check.
 			default:
@@ -192,7 +192,7 @@ func (l *loop) finish() error {
 func (l *loop) startSweep() bool {
 	const largePlan, rounds, longestPause = 5000, 8, 30 * time.Second
 	now := l.session.View.At
-	isDue := now.Sub(l.lastSweep) >= min(l.session.Poll.Every(0, rounds), longestPause)
+	isDue := now.Sub(l.lastSweep) >= min(l.session.Poll.Rounds(rounds), longestPause)
 	if len(l.tasks) > largePlan && !l.session.Stopping && !isDue {
 		return false
 	}
@@ -260,7 +260,8 @@ func (l *loop) awaitWrite(t *step.Task, seen step.Observation) {
 	sightings := l.lag.watch(t, seen.Answers)
 	info := t.Kind.Info()
 	// A move of an earlier run is watched only for the sake of its throttle, which it no longer needs.
-	isOver := seen.Stage == step.StageNotStarted && (t.Step == nil || info.BypassesMetadata)
+	isOfEarlierRun := t.Step == nil
+	isOver := seen.Stage == step.StageNotStarted && (isOfEarlierRun || info.BypassesMetadata)
 	switch {
 	case lasts && (isOver || sightings.isUndone()):
 		l.failOutdated(t, info.WhyReverted)
@@ -445,8 +446,9 @@ func (l *loop) send(kind step.Kind, tasks []*step.Task) error {
 	for i, t := range tasks {
 		err := errs[i]
 		t.Reply = info.ReplyOf(err)
-		switch outcome := session.OutcomeOf(err); {
-		case t.Reply != step.Unconfirmed:
+		outcome := session.OutcomeOf(err)
+		switch {
+		case t.Reply != step.Unconfirmed: // Kafka has taken the request.
 		case outcome == session.Unanswered:
 			transient = err
 		case errors.Is(err, kerr.ThrottlingQuotaExceeded):
@@ -466,7 +468,8 @@ func (l *loop) send(kind step.Kind, tasks []*step.Task) error {
 			l.fail(t, err.Error())
 		}
 	}
-	l.waitForQuota(overQuota, len(overQuota) < len(tasks))
+	othersPassed := len(overQuota) < len(tasks)
+	l.waitForQuota(overQuota, othersPassed)
 	reportSent(l.session, info, tasks, transient, &l.batches)
 	return nil
 }
@@ -574,6 +577,7 @@ func (l *loop) checkDeadlines() error {
 	if slices.ContainsFunc(l.tasks, func(t *step.Task) bool { return t.Status == step.Submitted && !t.Postponed }) {
 		l.lastInProgress = l.session.View.At
 	}
+	// The limit leaves room for the waits that are normal: at gates, and for the next leader changes.
 	limit := 2*l.job.Limits.GateTimeout.Duration() + l.job.Limits.Elections.Every.Duration() + time.Minute
 	if slices.ContainsFunc(l.tasks, func(t *step.Task) bool { return t.Blocker.IsLag() }) {
 		limit += 2 * state.LagTimeout // A task can wait for the end of an earlier move, and then for its throttle.

@@ -148,7 +148,8 @@ func (p preflight) approved() error {
 // lowered value.
 func (p preflight) notStale() error {
 	unknownToPlan := lists.Filter(p.session.Recorded.SortedSettings(), func(s temporary.Setting) bool {
-		return !s.IsOurs(new(p.job.Plan.Assumptions.Overrides[s.Of][s.Name]))
+		assumed := p.job.Plan.Assumptions.Overrides[s.Of][s.Name]
+		return !s.IsOurs(&assumed)
 	})
 	items := plans.Stale(p.job.Plan, temporary.WithoutHolds(p.session.View.Snapshot, unknownToPlan))
 	for _, topic := range slices.Sorted(maps.Keys(p.job.MinISRHolds)) {
@@ -279,7 +280,8 @@ func (p preflight) warnOfLeftovers() {
 		diag.Remedy{Purpose: "If no move needs them, run", Command: phrase.ClearThrottlesCommand})
 	low, inherited := temporary.LowMinISRs(live)
 	for _, t := range low {
-		if key := temporary.MinISRKey(t.Name); slices.Contains(throttles, temporary.TopicKey(t.Name, state.FollowerList)) {
+		if slices.Contains(throttles, temporary.TopicKey(t.Name, state.FollowerList)) {
+			key := temporary.MinISRKey(t.Name)
 			p.session.Warn("%s is below the inherited %d. "+
 				"If an earlier apply has lowered it, restore it after the topic's moves: %s",
 				key, inherited, temporary.Setting{Key: key}.UndoCommand())

@@ -73,7 +73,7 @@ func reportDone(s *session.Session, steps int, info step.Info, ended []*step.Tas
 	for _, t := range ended {
 		verb := doneVerb(info, t)
 		switch {
-		case t.Status != step.Succeeded, t.Step == nil:
+		case t.Status != step.Succeeded, t.Step == nil: // It has failed, or is not a part of this plan.
 		case t.Ours:
 			ours[verb] = append(ours[verb], t)
 		case len(t.Step.Needs) > 0:

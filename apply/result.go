@@ -31,8 +31,8 @@ func finishRun(l *loop, o Options, stop error) Result {
 	if writable {
 		endCleanUp := l.session.AllowCleanUp()
 		defer endCleanUp()
-		if stop != nil && l.session.Observe(0) == nil {
-			_ = l.finish() // The run already has a reason to stop, and reports only that one.
+		if stop != nil {
+			l.checkOnceMore()
 		}
 		stop = l.cleanUp(stop)
 		stop = cmp.Or(stop, l.settings.PrepareToStop(l.wantedSettings()), l.settings.ReleaseAll(l.wantedSettings()))
@@ -45,7 +45,8 @@ func finishRun(l *loop, o Options, stop error) Result {
 	res.Batches, res.Waits = l.batches, l.waiting.longest
 	res.Remainder = res.Plan.Unmet
 	res.count(l.session.View, l.tasks)
-	res.listUnfinished(l, stop != nil)
+	stoppedEarly := stop != nil
+	res.listUnfinished(l, stoppedEarly)
 	res.notePause(l.session)
 	res.Throttles, res.HeldMinISR = l.settings.Remaining()
 	if stop == nil && l.onlyUnrelatedRemain() {
@@ -87,6 +88,14 @@ func finishRun(l *loop, o Options, stop error) Result {
 	return res
 }
 
+// checkOnceMore finishes the tasks that have ended since the last round of a run that stops early. It ignores errors,
+// because the run already has a reason to stop, and reports only that one.
+func (l *loop) checkOnceMore() {
+	if err := l.session.Observe(0); err == nil {
+		_ = l.finish()
+	}
+}
+
 // cleanUp lets the kinds undo their temporary changes. It adds their errors to the reason for stopping.
 func (l *loop) cleanUp(stop error) error {
 	for _, q := range l.queues {
@@ -94,7 +103,8 @@ func (l *loop) cleanUp(stop error) error {
 		if !cleans {
 			continue
 		}
-		if err := kind.CleanUp(); stop == nil {
+		err := kind.CleanUp()
+		if stop == nil {
 			stop = err
 		} else if err != nil {
 			stop = fmt.Errorf("%w, and %w", stop, err)
@@ -140,7 +150,8 @@ func (res *Result) endPlan(l *loop, o Options) error {
 // listUnfinished adds the moves in progress, the unfinished tasks and their blockers to the result.
 func (res *Result) listUnfinished(l *loop, stoppedEarly bool) {
 	for _, m := range l.session.Recorded.SortedMoves() {
-		if p := l.session.View.Partition(m.Key()); l.session.OwnsMove(m.Key()) {
+		if l.session.OwnsMove(m.Key()) {
+			p := l.session.View.Partition(m.Key())
 			res.InFlight = append(res.InFlight, state.OngoingReassignment{
 				TopicPartition: m.Key(),
 				Replicas:       p.Replicas,
@@ -156,12 +167,12 @@ func (res *Result) listUnfinished(l *loop, stoppedEarly bool) {
 	})
 	for _, t := range l.tasks {
 		switch {
-		case t.Step == nil, t.Status == step.Succeeded:
+		case t.Step == nil, t.Status == step.Succeeded: // It is not a part of this plan, or is done.
 		case t.Failure != "":
 			res.Failed = append(res.Failed, t.Left())
 			res.Outdated = res.Outdated || t.Status == step.Outdated
-		// The partition is already listed for the task that this one needs.
 		case t.UnmetNeed != nil && t.UnmetNeed.Move != nil && t.Move != nil:
+			// The partition is already listed for the task that this one needs.
 		case t.Postponed, t.UnmetNeed != nil:
 			res.Deferred = appendLeft(res.Deferred, t.Left())
 		case t.Status != step.Submitted:
@@ -254,7 +265,7 @@ func (res *Result) count(v *session.View, tasks []*step.Task) {
 		updated := sum.TopicsUpdate
 		sum.Add(c.Edits())
 		if topic.unfinished {
-			sum.TopicsUpdate = updated
+			sum.TopicsUpdate = updated // Its finished edits count, but the topic itself does not.
 		}
 	}
 }

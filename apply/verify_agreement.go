@@ -23,7 +23,7 @@ func brokersDisagree(s *session.Session, plan *plans.Plan, entries []plans.Unmet
 	var acls []state.ACL
 	for e := range plan.Edits() {
 		switch {
-		case !isListed[e.Address]:
+		case !isListed[e.Address]: // It is not in doubt.
 		case e.Config != nil:
 			topics = append(topics, e.Topic())
 			configs = append(configs, temporary.TopicKey(e.Topic(), e.Item))
@@ -96,7 +96,7 @@ func answersDiffer[T any](s *session.Session, read func(state.BrokerID) (T, bool
 	for _, id := range s.View.LiveBrokers() {
 		answer, ok := read(id)
 		switch {
-		case !ok:
+		case !ok: // A silent broker contradicts nobody.
 		case first == nil:
 			first = &answer
 		case !same(*first, answer):

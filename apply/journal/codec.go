@@ -85,13 +85,13 @@ func verifiedBody(line []byte) ([]byte, error) {
 func Decode(line []byte) (Record, error) {
 	var r Record
 	body, err := verifiedBody(line)
-	if err == nil {
-		err = unmarshal(body, &r)
+	if err != nil {
+		return r, err
 	}
-	if err == nil {
-		err = r.checkContent()
+	if err := unmarshal(body, &r); err != nil {
+		return r, err
 	}
-	return r, err
+	return r, r.checkContent()
 }
 
 // checkContent returns an error if a begin, write or answer record lacks its content, or if a record of

@@ -235,8 +235,10 @@ func (s *State) addCursors(r Record) {
 		s.cursors[r.Cursor.Name] = r.Cursor.applyTo(s.cursors[r.Cursor.Name])
 	}
 	for name, c := range s.cursors {
-		if s.Begin == nil || s.Begin.Outline == nil || s.Begin.Outline.Digest != c.Plan {
-			c.Stale = c.Stale || (r.Kind == KindWrite && len(c.Open) > 0)
+		awaitsCurrentPlan := s.Begin != nil && s.Begin.Outline != nil && s.Begin.Outline.Digest == c.Plan
+		if !awaitsCurrentPlan {
+			mayResolveChanges := r.Kind == KindWrite && len(c.Open) > 0
+			c.Stale = c.Stale || mayResolveChanges
 			s.cursors[name] = c
 			continue
 		}

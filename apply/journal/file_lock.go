@@ -81,7 +81,7 @@ func (f *file) Lock(_ context.Context, holder []byte) (err error) {
 	}
 	ignoreInGit(filepath.Dir(f.path))
 	if requester, stands, _ := f.request.holder(); stands && !f.request.Locked() {
-		return heldBy(requester)
+		return heldBy(requester) // Another command has asked for the lock with Preempt, and gets it first.
 	}
 	if err := f.lock.take(holder); err != nil {
 		return err
@@ -96,7 +96,7 @@ func (f *file) Preempt(ctx context.Context, holder []byte) error {
 		return errors.Join(err, f.withdrawRequest())
 	}
 	if f.request.Locked() {
-		return err
+		return err // An earlier call has already made the request.
 	}
 	return cmp.Or(f.request.take(holder), err)
 }

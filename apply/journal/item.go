@@ -66,7 +66,8 @@ type storedItem struct {
 }
 
 func (i Item) stored() storedItem {
-	return storedItem{Address: i.Address, Number: cmp.Or(int32(i.Step), i.Partition, int32(i.Broker)), Replica: i.Replica}
+	number := cmp.Or(int32(i.Step), i.Partition, int32(i.Broker)) // At most one of them is set.
+	return storedItem{Address: i.Address, Number: number, Replica: i.Replica}
 }
 
 func (s storedItem) item(op Op) Item {

@@ -198,25 +198,28 @@ func (j *Journal) LastRead() *State { return j.state }
 func (j *Journal) replay(texts [][]byte) (s *State, version int, err error) {
 	s = Empty()
 	for i, text := range texts {
+		line := i + 1
 		r, err := Decode(text)
-		if err == nil && i == 0 && r.isTooOld() {
+		if err != nil {
+			return nil, 0, j.damagedAt(line, err)
+		}
+		if line == 1 && r.isTooOld() {
 			return nil, 0, fmt.Errorf("%s is too old: this ballast reads journals from version %d on. Nothing was written. "+
 				"Finish or cancel its run with the ballast that wrote it, and then delete the journal. "+
 				"After that, -changed needs -since", j.Name(), oldestVersion)
 		}
-		if err == nil {
-			err = j.checkPosition(r, int64(i+1))
+		if err := j.checkPosition(r, int64(line)); err != nil {
+			return nil, 0, j.damagedAt(line, err)
 		}
-		if err == nil && i == 0 {
+		if line == 1 {
 			version = r.Checkpoint.Version
 		}
 		// A newer version can have settings that this one does not know. The check after the loop makes
 		// sure that none of them is still set.
-		if err == nil && version <= Version {
-			err = checkSettings(r)
-		}
-		if err != nil {
-			return nil, 0, &DamagedError{Name: j.Name(), Line: i + 1, Why: err.Error(), Topic: j.log.Topic()}
+		if version <= Version {
+			if err := checkSettings(r); err != nil {
+				return nil, 0, j.damagedAt(line, err)
+			}
 		}
 		s.add(r)
 	}
@@ -226,6 +229,11 @@ func (j *Journal) replay(texts [][]byte) (s *State, version int, err error) {
 			"Upgrade this ballast, or use the newer one to finish or cancel that run", j.Name(), version, Version)
 	}
 	return s, version, nil
+}
+
+// damagedAt returns the error for an invalid record. Lines count from 1.
+func (j *Journal) damagedAt(line int, cause error) error {
+	return &DamagedError{Name: j.Name(), Line: line, Why: cause.Error(), Topic: j.log.Topic()}
 }
 
 // checkPosition returns an error if r cannot be record number seq of this journal. The first record, and

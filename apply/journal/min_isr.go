@@ -25,10 +25,10 @@ func (j *Journal) limitRestores(ctx context.Context, settings map[temporary.Key]
 		}
 		limit, declared := j.declaredMinISR(ctx, s.Of)
 		switch {
-		case !declared || number(*s.Prior) <= number(limit.Value):
+		case !declared || number(*s.Prior) <= number(limit.Value): // The recorded value stays.
 		case limit.Source == state.SourceTopic:
 			s.Prior = &limit.Value
-		default:
+		default: // The topic inherits the declared value, so a restore removes the override.
 			s.Prior, s.Inherited = nil, &limit
 		}
 		settings[key] = s

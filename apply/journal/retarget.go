@@ -48,7 +48,10 @@ func (s *State) InheritedCopies(live *state.Snapshot) map[state.TopicPartition][
 			continue
 		}
 		for _, id := range state.Without(p.Replicas, p.Adding) {
-			if slices.Contains(r.Copies, id) && (p.InFlight() || live.Broker(id).ReplicaState(p) == state.Lagging) {
+			if !slices.Contains(r.Copies, id) {
+				continue
+			}
+			if p.InFlight() || live.Broker(id).ReplicaState(p) == state.Lagging {
 				inherited[tp] = append(inherited[tp], id)
 			}
 		}

@@ -256,8 +256,10 @@ func (s *State) reorderMove(demotion plans.Move) {
 		return
 	}
 	m := s.Moves[demotion.Key()]
-	kept := state.Without(demotion.After, state.Without(m.After, m.Before))
-	m.Before = append(kept, state.Without(m.Before, kept)...)
+	added := state.Without(m.After, m.Before)
+	kept := state.Without(demotion.After, added)
+	leaving := state.Without(m.Before, kept)
+	m.Before = append(kept, leaving...)
 	m.After = demotion.After
 	s.Moves[m.Key()] = m
 }

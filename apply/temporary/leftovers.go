@@ -84,7 +84,10 @@ func listedForRefill(
 			p := &t.Partitions[i]
 			for _, refilling := range lists.Filter(p.Replicas, func(id state.BrokerID) bool { return refills[id] }) {
 				for _, id := range p.Replicas {
-					isOnThisSide := (id == refilling) == (list == state.FollowerList)
+					isOnThisSide := id != refilling // The leader list is about the sources.
+					if list == state.FollowerList {
+						isOnThisSide = id == refilling
+					}
 					isListed := entries["*"] || entries[fmt.Sprintf("%d:%d", p.ID, id)]
 					if isOnThisSide && isListed && !yield(id, refilling) {
 						return

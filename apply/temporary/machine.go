@@ -163,12 +163,12 @@ func (s Setting) with(want, suffix string, shown *string) Setting {
 		s.Suffix = cmp.Or(s.Suffix, suffix)
 		want = withSuffix(want, s.Suffix)
 	}
-	isShown := s.IsOurs(shown)
+	showsOurs := s.IsOurs(shown)
 	isCovered := func(value string) bool { return value == want || s.hasSuffix(value) }
 	ours := slices.DeleteFunc(slices.Clone(s.Ours), isCovered)
 	ours = append(ours, want)
 	s.Ours = ours[max(len(ours)-keptValues, 0):]
-	if isShown && !s.IsOurs(shown) {
+	if showsOurs && !s.IsOurs(shown) { // The cut above has dropped it.
 		s.Ours[0] = *shown
 	}
 	s.Restored = false

@@ -18,8 +18,9 @@ import (
 // and other tools are likely to choose: round numbers, multiples of 1,024, and repeated digits.
 func NewSuffix(random uint64) string {
 	var candidates []int
-	for n := 1; n < 1000; n += 2 {
-		if n%5 != 0 && n%111 != 0 && n%100 != 99 && n != 1 {
+	for n := 1; n < 1000; n += 2 { // No multiple of 1,024 is odd.
+		isRound, isNextToRound, repeatsDigit := n%5 == 0, n == 1 || n%100 == 99, n%111 == 0
+		if !isRound && !isNextToRound && !repeatsDigit {
 			candidates = append(candidates, n)
 		}
 	}
@@ -37,7 +38,8 @@ func withSuffix(rate, suffix string) string {
 	if err != nil || bytesPerSecond < lowestSuffixed {
 		return rate
 	}
-	return strconv.FormatInt((bytesPerSecond-int64(parseCount(suffix)))/1000, 10) + suffix
+	thousands := (bytesPerSecond - int64(parseCount(suffix))) / 1000
+	return strconv.FormatInt(thousands, 10) + suffix
 }
 
 // hasSuffix reports whether a value is one of the setting's steered rates.

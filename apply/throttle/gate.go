@@ -84,7 +84,8 @@ func (r *Rates) StartSlowly() {
 // as having no delay.
 func (r *Rates) Steer(now time.Time, readings map[state.BrokerID]delay.Reading) {
 	for id, b := range r.brokers {
-		if b.paused || (b.isRamping(b.measuredAt) && b.isRising) {
+		isClimbing := b.isRamping(b.measuredAt) && b.isRising
+		if b.paused || isClimbing { // the ramp lasts for as long as the rate keeps changing
 			b.ramp(now)
 		}
 		if b.paused {
@@ -94,7 +95,8 @@ func (r *Rates) Steer(now time.Time, readings map[state.BrokerID]delay.Reading) 
 		b.addReading(now, readings[id].Ratio())
 		b.paused = b.paused && (b.isHigh || b.isDraining(now))
 		switch {
-		case b.used() == 0, now.Sub(b.cutAt) < cutInterval:
+		case b.used() == 0: // it copies nothing
+		case now.Sub(b.cutAt) < cutInterval: // the last cut has not taken effect yet
 		case b.isHigh:
 			r.cut(now, id, wasHigh)
 		case now.Sub(b.adjustedAt) >= b.interval(now):
@@ -208,11 +210,13 @@ func (r *Rates) adjust(now time.Time, id state.BrokerID) {
 	case b.paused: // the longer the queues take to drain, the less room there is for copies
 		r.lower(b, b.rate, math.Sqrt(deepCutFactor))
 	case b.delayRatio > easingDelay:
-		r.lower(b, r.achieved(now, id), 1-restStep*(b.delayRatio-easingDelay)/(1-easingDelay))
+		// The step grows from nothing at easingDelay to restStep at the limit.
+		step := restStep * (b.delayRatio - easingDelay) / (1 - easingDelay)
+		r.lower(b, r.achieved(now, id), 1-step)
 		if !b.isRamping(now) { // on a ramp, the average is too short to say much
 			b.threshold = b.rate
 		}
-	case b.used() >= b.rate/2 && b.rate < float64(r.ceiling):
+	case b.used() >= b.rate/2 && b.rate < float64(r.ceiling): // only a rate that is in use grows
 		// If the delay is low although the rate is well above the threshold, the cause of the last cut is
 		// over. If the rate is also far below the best one of this run, return to slow start.
 		if b.isCalm() && b.rate > b.threshold/cutFactor && b.rate < r.highest*2/3 {
@@ -239,12 +243,13 @@ func (r *Rates) raised(now time.Time, b *broker) float64 {
 	switch {
 	case !b.isRamping(now):
 		// Latency spikes lower the throttle, so raise it slowly under jitter.
-		// A broker far below the fastest one
-		// takes larger steps. Otherwise faster brokers that share its producers would use up the allowed
-		// delay.
-		headroom = max(1-(b.delayRatio+deviations*b.deviation)/easingDelay, 0)
+		spike := b.delayRatio + deviations*b.deviation
+		headroom = max(1-spike/easingDelay, 0)
+		// A broker far below the fastest one takes larger steps. Otherwise faster brokers that share its producers
+		// would use up the allowed delay.
 		step := restStep * math.Sqrt(b.rate*max(b.rate, r.highest))
-		return b.rate + step*headroom*min(now.Sub(b.cutAt).Seconds()/cooldown.Seconds(), 1)
+		cooledDown := min(now.Sub(b.cutAt).Seconds()/cooldown.Seconds(), 1)
+		return b.rate + step*headroom*cooledDown
 	case b.rate < b.threshold:
 		return min(b.rate*(1+slowStartStep*headroom*headroom), b.threshold)
 	case now.Sub(r.began) < startPeriod:

@@ -74,7 +74,9 @@ func (q *quota) onRamp(now time.Time, want demand) float64 {
 	if len(q.copied) > 1 && !want.cutAt.IsZero() {
 		unmeasured := min(max(now.Sub(q.copied[len(q.copied)-1].at), 0), before)
 		if copied, _ := q.copied.lastOf(before - unmeasured); copied > 0 { // otherwise Kafka's window begins anew
-			passed := copied + (unmeasured.Seconds()+creditSeconds)*want.backlog + seconds*want.live
+			backlogSince := (unmeasured.Seconds() + creditSeconds) * want.backlog
+			liveWrites := seconds * want.live
+			passed := copied + backlogSince + liveWrites
 			bytes = min(bytes, max(passed, bytes/2)) // Kafka may have counted live writes that were not measured
 		}
 	}
@@ -84,8 +86,11 @@ func (q *quota) onRamp(now time.Time, want demand) float64 {
 // isUrgent reports whether a new value cannot wait: the copies would not end, a high write delay has cut
 // or paused them, or they would run at a very different rate.
 func (q *quota) isUrgent(value float64, want demand) bool {
-	isCut := (want.paused || want.cutAt.After(q.writtenAt)) && value < q.value && q.isWorthWriting(value, want)
-	isFarOff := q.value > 1.5*value || q.value-want.live < (value-want.live)/2
+	mustSlowDown := want.paused || want.cutAt.After(q.writtenAt)
+	isCut := mustSlowDown && value < q.value && q.isWorthWriting(value, want)
+	isFarTooHigh := q.value > 1.5*value
+	isFarTooLow := q.value-want.live < (value-want.live)/2 // the backlog gets less than half of its rate
+	isFarOff := isFarTooHigh || isFarTooLow
 	wouldNotEnd := q.value < want.lowest()
 	return wouldNotEnd || isCut || (isFarOff && !want.ramping)
 }
@@ -94,8 +99,8 @@ func (q *quota) isUrgent(value float64, want demand) bool {
 // is only an estimate, so a throttle can stay slightly too high when that rate falls.
 func (q *quota) isWorthWriting(value float64, want demand) bool {
 	tolerance := leastChange * want.backlog
-	kept := min(0.1*want.live, max(0.25*want.backlog, firstRate))
-	return value > q.value+tolerance || value < q.value-tolerance-kept
+	harmlessExcess := min(0.1*want.live, max(0.25*want.backlog, firstRate))
+	return value > q.value+tolerance || value < q.value-tolerance-harmlessExcess
 }
 
 // sample is a running total of bytes at a moment.

@@ -51,8 +51,10 @@ func (r *Rates) SetCeiling(ceiling int64) {
 }
 
 // Inherit keeps the rates for the backlog at or below the throttles that an earlier run has set.
-// Passing nil removes that limit.
 func (r *Rates) Inherit(throttles map[temporary.Key]int64) { r.inherited = throttles }
+
+// StopInheriting removes the limit that Inherit has set.
+func (r *Rates) StopInheriting() { r.inherited = nil }
 
 // Of returns the rate at which a broker can copy its backlog now.
 func (r *Rates) Of(id state.BrokerID) int64 {
@@ -264,7 +266,7 @@ func (r *Rates) NoteCopied(at time.Time, bytes map[temporary.Key]int64) {
 // measurement, in the direction in which it was fastest. It returns false if that is unknown.
 func (r *Rates) throughput(id state.BrokerID, span time.Duration) (fastest float64, known bool) {
 	names := []string{state.FollowerRate, state.LeaderRate}
-	if b := r.brokers[id]; b.movesLogDir && b.share == 0 {
+	if b := r.brokers[id]; b.movesLogDir && b.share == 0 { // it copies nothing to or from other brokers
 		names = []string{state.LogDirRate}
 	} else if b.movesLogDir {
 		names = append(names, state.LogDirRate)

@@ -85,7 +85,10 @@ func (m *Monitor) MeasureBaseline(ctx context.Context, cluster *state.Snapshot, 
 			delays[id] = append(delays[id], r.Delay)
 		}
 		isDone := i == baselineProbes || (i == idleProbes && !m.SeesProducers())
-		if isDone || errors.Is(err, ErrNoFollowers) || m.clock.Sleep(ctx, probeEvery) != nil {
+		if isDone || errors.Is(err, ErrNoFollowers) {
+			break
+		}
+		if err := m.clock.Sleep(ctx, probeEvery); err != nil {
 			break
 		}
 	}
@@ -189,7 +192,8 @@ func (m *Monitor) probe(
 		return nil, err
 	}
 	m.sampler.note(m.probedAt, measured)
-	delays := m.causes.byBroker(measured.delays, partitions, m.usual+m.allowed/4)
+	harmless := m.usual + m.allowed/4
+	delays := m.causes.byBroker(measured.delays, partitions, harmless)
 	m.addLateAnswers(delays, measured.roundTrips)
 	readings := map[state.BrokerID]Reading{}
 	for _, id := range brokers {

@@ -102,7 +102,11 @@ func (p probe) follow(ctx context.Context, leaders ...*leaderProbe) {
 	leaders = p.askAll(ctx, leaders, p.readEnds)
 	// Each pause is shortestPoll plus a quarter of the time so far. The measured delay can be too high by up to
 	// one pause.
-	for len(leaders) > 0 && p.clock.Sleep(ctx, shortestPoll+p.clock.Now().Sub(began)/4) == nil {
+	for len(leaders) > 0 {
+		pause := shortestPoll + p.clock.Now().Sub(began)/4
+		if err := p.clock.Sleep(ctx, pause); err != nil {
+			return
+		}
 		leaders = p.askAll(ctx, leaders, p.readWatermarks)
 	}
 }
@@ -161,7 +165,7 @@ func (p probe) compare(ctx context.Context, l *leaderProbe, waited time.Duration
 		case isOver:
 			l.delays[tp] = p.longest
 		case reported:
-			continue
+			continue // It keeps waiting. A partition that is not reported is dropped, without a delay.
 		}
 		delete(l.waiting, tp)
 	}

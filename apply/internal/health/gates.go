@@ -44,8 +44,11 @@ func (h *Health) MoveGate(m plans.Move) *event.Blocker {
 		return event.PartitionBlocker(plans.GateInSync, tp, behind[0], event.CheckReplica,
 			"its replica on broker %d is out of sync", behind[0]).LastingIf(h.IsLost(p, behind[0]))
 	}
-	if h.Unhealthy != nil || len(added) == 0 {
+	if h.Unhealthy != nil {
 		return h.Unhealthy
+	}
+	if len(added) == 0 {
+		return nil // It copies nothing, so it cannot compete with replicas that are catching up.
 	}
 	for _, id := range append(added, p.Leader) {
 		if busy := h.CatchingUp[id]; busy != nil {

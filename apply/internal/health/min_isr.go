@@ -106,7 +106,7 @@ func (h *Health) MinISRHoldGate(topic string, before, held int) *event.Blocker {
 // wholeCluster returns a complete snapshot, with configs and eligible leader replicas. The snapshot is
 // empty if the cluster cannot be read. Reading it is slow, so it is reused for several rounds.
 func (h *Health) wholeCluster() *session.View {
-	if h.session.View.At.Sub(h.fullView.At) > h.session.Poll.Every(session.MetadataGracePeriod, 8) {
+	if h.session.View.At.Sub(h.fullView.At) > max(session.MetadataGracePeriod, h.session.Poll.Rounds(8)) {
 		snap, err := h.session.Cluster.Snapshot(h.session.ReadCtx)
 		if err != nil {
 			snap = &state.Snapshot{}

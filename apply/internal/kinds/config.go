@@ -141,7 +141,7 @@ func (k *SetConfig) Check(t *step.Task) step.Observation {
 		switch {
 		case !shown.Known, shown.Deleted:
 			return configsUnknown(t, shown)
-		case has(c.After):
+		case has(c.After): // This config is as planned.
 		case has(c.Before) && t.Reply == step.CarriedOut:
 			result = step.LateOr("%s is still %s. The brokers may be behind, %s",
 				c.Name, state.QuoteValue(shown.Own), adviceIfIgnored(c))
@@ -176,7 +176,8 @@ func (k *SetConfig) minISRAfter(topic string, change *plans.StepConfig) int {
 		return topicconfig.IntValue(*change.After)
 	}
 	inherited := k.health.InheritedMinISR(topic)
-	if planned := k.job.Changes[topic].Changed(change.Name).After; inherited == 0 && planned != nil {
+	planned := k.job.Changes[topic].Changed(change.Name).After
+	if inherited == 0 && planned != nil {
 		// Without the right to read broker configs, use the value that the planner has inferred from other
 		// topics.
 		return topicconfig.IntValue(*planned)

@@ -80,7 +80,7 @@ func (k *Cordon) value(t *step.Task) (value *string, known bool) {
 		return new(allLogDirs), true
 	case !hasList:
 		return nil, true
-	case strings.HasPrefix(*own, before+","):
+	case strings.HasPrefix(*own, before+","): // A drain has extended the list in the journal.
 		return &before, true
 	}
 	return own, len(k.uncordoned(t, *own)) > 0
@@ -91,7 +91,9 @@ func (k *Cordon) value(t *step.Task) (value *string, known bool) {
 func (k *Cordon) Admit(ready []*step.Task) ([]*step.Task, error) {
 	earlier := map[state.BrokerID]string{}
 	for _, t := range ready {
-		if value, _ := k.value(t); *t.Step.Cordon && *value != allLogDirs {
+		value, _ := k.value(t)
+		extendsList := *t.Step.Cordon && *value != allLogDirs
+		if extendsList {
 			earlier[*t.Step.Broker] = *k.shown[cordonKey(t)].Own
 		}
 	}
@@ -112,6 +114,7 @@ func (k *Cordon) Check(t *step.Task) step.Observation {
 	shown := k.shown[cordonKey(t)]
 	value, known := k.value(t)
 	isAsPlanned := state.SameOverride(shown.Own, value)
+	isAcceptedCordon := *t.Step.Cordon && t.Reply != step.Unconfirmed
 	isOverdue := !t.MismatchSince.IsZero() && k.session.View.At.Sub(t.MismatchSince) >= state.LagTimeout
 	switch {
 	case !shown.Known:
@@ -119,16 +122,21 @@ func (k *Cordon) Check(t *step.Task) step.Observation {
 	case !known:
 		return step.Conflict("%s is %q, and the journal does not say which of these a drain has added. "+
 			"Remove those with kafka-configs", state.CordonConfig, *shown.Own)
-	case !isAsPlanned && *t.Step.Cordon && t.Reply != step.Unconfirmed && isOverdue:
+	case !isAsPlanned && isAcceptedCordon && isOverdue:
 		k.session.Warn("Broker %d does not show its cordon. Some operators remove cordons, such as Strimzi's. "+
 			"The drain does not need it, but new topics can get replicas there. Plan again before you stop the broker",
 			*t.Step.Broker)
 	case !isAsPlanned:
 		return step.Observation{Stage: step.StageNotStarted, Answers: &step.Answers{Behind: shown.Brokers}}
-	case shown.Own == nil && shown.Effective.Value != "" && len(k.uncordoned(t, shown.Effective.Value)) == 0:
+	case k.inheritsFullCordon(t, shown):
 		return step.Conflict("its server.properties has %s. Remove it there", state.CordonConfig)
 	}
 	return step.Completed
+}
+
+// inheritsFullCordon reports whether all log dirs of a task's broker are cordoned, although it has no override.
+func (k *Cordon) inheritsFullCordon(t *step.Task, shown session.Reading) bool {
+	return shown.Own == nil && shown.Effective.Value != "" && len(k.uncordoned(t, shown.Effective.Value)) == 0
 }
 
 func (k *Cordon) Request(ctx context.Context, tasks []*step.Task) ([]error, error) {

@@ -45,8 +45,9 @@ func newCordonLifter(s *session.Session, p *plans.Plan) *cordonLifter {
 			c.declared = append(c.declared, b.ID)
 		}
 		live := s.View.Broker(b.ID)
-		comesLater := b.Cordons != nil && (live == nil || !live.Cordoned)
-		if b.KeepsCordon && b.LiftsCordon && !comesLater {
+		isCordoned := live != nil && live.Cordoned
+		cordonComesLater := b.Cordons != nil && !isCordoned // The plan sets it, so there is nothing to lift yet.
+		if b.KeepsCordon && b.LiftsCordon && !cordonComesLater {
 			c.liftable = append(c.liftable, b.ID)
 		}
 	}
@@ -118,8 +119,12 @@ func (c *cordonLifter) restoreAll() error {
 	const tries, pause = 3, 200 * time.Millisecond
 	for range tries {
 		c.retryAt = time.Time{}
-		if err := c.restore(nil); err != nil || len(c.session.View.Live(c.lifted())) == 0 {
+		var stillNeeded map[state.BrokerID]bool // none
+		if err := c.restore(stillNeeded); err != nil {
 			return err
+		}
+		if len(c.session.View.Live(c.lifted())) == 0 {
+			return nil
 		}
 		_ = c.session.Sleep(pause) // The run is ending anyway.
 	}

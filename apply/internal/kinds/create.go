@@ -76,7 +76,7 @@ func (k *CreateTopic) Check(t *step.Task) step.Observation {
 		}
 		key := plans.ConfigKey(t.Topic, c.Name)
 		switch {
-		case sameOverride(key, shown.Own, c.After):
+		case sameOverride(key, shown.Own, c.After): // This config is as planned.
 		case t.Reply == step.CarriedOut:
 			return step.Altered("the cluster accepted %s, but it is %s. Either somebody has changed it, %s",
 				describeChange(c), state.QuoteValue(shown.Own), adviceIfIgnored(c))
@@ -128,7 +128,8 @@ func differsFrom(v *session.View, t *state.Topic, s *plans.Step) (why string, re
 		return fmt.Sprintf("it has %s, not %d", phrase.Count(factor, "replica"), s.ReplicationFactor),
 			&diag.Remedy{Purpose: "To accept that", In: "its block", Declare: fmt.Sprint("replication_factor = ", factor)}
 	}
-	for i, p := range t.Partitions[n.After-len(s.Moves):] {
+	placed := t.Partitions[n.After-len(s.Moves):] // The step has a replica list for each of these.
+	for i, p := range placed {
 		if !slices.Equal(p.Target(), s.Moves[i].After) {
 			return fmt.Sprintf("partition %d is on %v, not on %v", p.ID, p.Target(), s.Moves[i].After), &plans.HostedAdvice
 		}

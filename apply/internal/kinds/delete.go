@@ -73,7 +73,8 @@ func (k *DeleteTopic) Unconsented(s *plans.Step, live *state.Snapshot) string {
 func (k *DeleteTopic) whyNotDeletable(s *plans.Step, live *state.Snapshot) string {
 	change := k.job.Changes[s.Topic]
 	offersNoSizes := live.Lacks(state.DescribeLogDirsAPI)
-	switch t := live.Topic(s.Topic); {
+	t := live.Topic(s.Topic)
+	switch {
 	case s.MaxBytes == nil:
 		return "the plan has no max_bytes for it"
 	case t == nil:
@@ -85,6 +86,7 @@ func (k *DeleteTopic) whyNotDeletable(s *plans.Step, live *state.Snapshot) strin
 	case !s.AllowRemote && t.HasRemoteData():
 		return "it uses tiered storage, whose size is unknown. A new plan says how to delete it anyway"
 	case offersNoSizes && change != nil && change.AllowUnknownSize:
+		return "" // The plan has consent to delete it unmeasured.
 	case t.FirstLeaderless() >= 0:
 		return fmt.Sprintf("partition %d has no leader, so its size is unknown", t.FirstLeaderless())
 	case offersNoSizes:

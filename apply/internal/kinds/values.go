@@ -97,9 +97,10 @@ func (k *SetValues) Precondition() error {
 		c := &k.job.Plan.Values[i]
 		if set := live.Values[c.Block]; !set.IsKnown() {
 			unknown = append(unknown, c.Kind().Noun+": "+cmp.Or(set.Unreadable, "the cluster does not offer them"))
-			// A loss that the plan itself shows without consent is left to apply.CheckPlan, which gives better
-			// advice.
-		} else if c.AllowDataLoss || !c.LosesData() {
+			continue
+		}
+		// A loss that the plan itself shows without consent is left to apply.CheckPlan, which gives better advice.
+		if c.AllowDataLoss || !c.LosesData() {
 			losses = append(losses, c.UnconsentedLosses(live, k.job.Plan.Changes)...)
 		}
 	}
@@ -180,7 +181,8 @@ func (k *SetValues) Check(t *step.Task) step.Observation {
 	}
 	var shown step.Answers
 	for _, b := range answers {
-		shown.Add(b.broker, !slices.ContainsFunc(behind, func(late brokerValues) bool { return late.broker == b.broker }))
+		isBehind := slices.ContainsFunc(behind, func(late brokerValues) bool { return late.broker == b.broker })
+		shown.Add(b.broker, !isBehind)
 	}
 	return shown.Observation(t)
 }

@@ -115,9 +115,10 @@ func (c *cancellation) update() map[cancelStage][]plans.Move {
 	var pending []plans.Move
 	for _, m := range c.pending {
 		stage := stageOfCancel(c.session.View, m)
+		looksOver := stage == undone || c.session.View.Ending[m.Key()]
 		switch {
-		case c.misordered[m.Key()] && (stage == undone || c.session.View.Ending[m.Key()]):
-			stage = sendReorder
+		case looksOver && c.misordered[m.Key()]:
+			stage = sendReorder // The view is behind: Kafka's cancel is known to have left another order.
 		case stage == sendReorder && c.session.MayUndoMove(m.Key(), m.Before):
 			stage = waitForEnd // The move only looks cancelled. If it has finished, a reorder would copy data back.
 		}
@@ -171,7 +172,8 @@ func (c *cancellation) send(stage cancelStage, moves []plans.Move) error {
 		return err
 	}
 	for i, m := range moves {
-		switch answer := errs[i]; {
+		answer := errs[i]
+		switch {
 		case session.OutcomeOf(answer) != session.Rejected:
 			c.showsBy[m.Key()] = c.session.Clock.Now().Add(settings.ResendAfter(answer))
 			if answer == nil {

@@ -46,7 +46,7 @@ func CancelLogDirMoves(
 	for began := s.Clock.Now(); len(moves) > 0; {
 		answers := s.Cluster.ReplicaSizes(s.ReadCtx, partitionsByBroker(moves))
 		overdue := s.Clock.Now().Sub(began) > session.MetadataGracePeriod
-		var open, moving []plans.LogDirMove
+		var unanswered, moving []plans.LogDirMove
 		var requests []state.AlterLogDir
 		for _, m := range moves {
 			answer, answered := answers[m.Broker]
@@ -55,10 +55,11 @@ func CancelLogDirMoves(
 			// If the move finishes right before the cancel arrives, the cancel starts a move back to the
 			// old log dir. That move has to be cancelled too.
 			isMoving := future == m.To || (wasSent && future == m.From)
+			hasStopped := answered && !isMoving
 			switch {
-			case answered && !isMoving && wasSent && dir != m.To:
+			case hasStopped && wasSent && dir != m.To:
 				cancelled = append(cancelled, m)
-			case answered && !isMoving:
+			case hasStopped:
 				over = append(over, m)
 			case overdue, !s.View.Alive[m.Broker], session.OutcomeOf(lastErr) == session.Rejected:
 				refused = append(refused, refusedDirCancel(m, lastErr))
@@ -66,14 +67,14 @@ func CancelLogDirMoves(
 				moving = append(moving, m)
 				requests = append(requests, state.AlterLogDir{TopicPartition: m.TopicPartition, Broker: m.Broker, Path: dir})
 			default:
-				open = append(open, m)
+				unanswered = append(unanswered, m)
 			}
 		}
 		errs, err := disks.AlterLogDirs(s, journal.OpCancelLogDir, requests)
 		for i := range errs {
 			sent[moving[i].Request()] = errs[i]
 		}
-		moves = append(open, moving...)
+		moves = append(unanswered, moving...)
 		if err == nil && len(moves) > 0 {
 			err = s.Sleep(cancelPoll)
 		}

@@ -18,14 +18,13 @@ import (
 // keepsRate reports whether a move of an earlier run keeps its current throttle. That is the case if the move is
 // outside the run's -target or is about to be cancelled, or if this run has no throttle and no -throttle flag.
 func (t *throttles) keepsRate(m *move) bool {
-	next := m.later
 	switch {
-	case m.Step != nil:
+	case m.Step != nil: // It is in this run's plan.
 		return false
 	case t.rates == nil && !t.job.ThrottleGiven && !t.wasSlowed(m):
 		return true
-	case next != nil:
-		return next.replacement == plans.CancelFirst && next.Active() && next.Blocker == nil
+	case m.later != nil:
+		return m.later.replacement == plans.CancelFirst && m.later.Active() && m.later.Blocker == nil
 	}
 	return m.Unrelated
 }
@@ -77,6 +76,9 @@ func (u rateUses) add(key temporary.Key, keepsRate bool) {
 	u[key] = rateUse{kept: u[key].kept || keepsRate, own: u[key].own || !keepsRate}
 }
 
+// addOwn notes that one of the run's own copies uses a rate.
+func (u rateUses) addOwn(key temporary.Key) { u[key] = rateUse{kept: u[key].kept, own: true} }
+
 // keepEarlierRates resets each wanted rate that only the copies of earlier runs still use. The rate gets its earlier
 // value, or a lower one if this run had to cut the rate because of the write delay.
 func (t *throttles) keepEarlierRates(wanted temporary.Wanted, uses rateUses) {
@@ -91,8 +93,9 @@ func (t *throttles) keepEarlierRates(wanted temporary.Wanted, uses rateUses) {
 		if use.own {
 			t.afterCut[key] = t.rates.AfterCut(key)
 			if !t.session.Stopping || isLeftByPause(t.session, t.job, key) {
-				continue
+				continue // The earlier copies share the run's rate.
 			}
+			// The run is ending, so the lower of the two rates stays in place.
 			earlier = min(earlier, int64(topicconfig.IntValue(wanted[key].Value)))
 		}
 		if cut := t.afterCut[key]; cut > 0 {

@@ -16,6 +16,7 @@ import (
 	"ballast/apply/internal/step"
 	"ballast/apply/journal"
 	"ballast/apply/temporary"
+	"ballast/apply/throttle"
 	"ballast/config"
 	"ballast/internal/lists"
 	"ballast/internal/phrase"
@@ -131,8 +132,7 @@ func (k *MoveLogDir) Tasks(steps []*plans.Step) []*step.Task {
 			k.add(&step.Task{DirMove: &m, Status: step.Submitted, Reply: step.Confirmed})
 		}
 	}
-	k.reassign.pacer.dirMoves = k.moves
-	k.reassign.progress.dirMoves = k.moves
+	k.reassign.includeDirMoves(k.moves)
 	return lists.Map(k.moves, func(m *dirMove) *step.Task { return m.Task })
 }
 
@@ -197,7 +197,7 @@ func (k *MoveLogDir) noteCopied() {
 			copied[temporary.LogDirRateKey(id)] = b.copied
 		}
 	}
-	if rates := k.reassign.throttles.rates; rates != nil {
+	if rates := k.rates(); rates != nil {
 		rates.NoteCopied(k.measured, copied)
 	}
 }
@@ -218,12 +218,13 @@ func (k *MoveLogDir) measure(m *dirMove) {
 	if log.Future == nil {
 		return
 	}
-	if left := m.size - log.FutureBytes; left < m.leastLeft || m.source.at.IsZero() {
+	isFirstReading := m.source.at.IsZero()
+	if left := m.size - log.FutureBytes; left < m.leastLeft || isFirstReading {
 		m.leastLeft = left
 		k.brokers[m.replica.Broker].advanced = k.measured
 	}
 	if passed := k.measured.Sub(m.source.at); passed >= trafficWindow {
-		if !m.source.at.IsZero() {
+		if !isFirstReading {
 			m.writeRate = max(0, m.size-m.source.bytes) / int64(passed/time.Second)
 		}
 		m.source = sample{k.measured, m.size}
@@ -262,7 +263,7 @@ func (k *MoveLogDir) Check(t *step.Task) step.Observation {
 		return step.Conflict("no working log dir has it")
 	case log.Dir.Path != t.DirMove.From:
 		return step.Conflict("it is now in %q, but the plan moves it from %q", log.Dir.Path, t.DirMove.From)
-	case t.DirMove.InFlight:
+	case t.DirMove.InFlight: // It was running when the plan was made.
 		return step.Conflict("%s", k.Info().WhyReverted)
 	}
 	return step.NotStarted
@@ -271,7 +272,7 @@ func (k *MoveLogDir) Check(t *step.Task) step.Observation {
 // stall returns a blocker if no move on the broker of m has advanced for stall_timeout, and otherwise nil.
 func (k *MoveLogDir) stall(m *dirMove) *event.Blocker {
 	idle := k.measured.Sub(k.brokers[m.replica.Broker].advanced)
-	timeout := k.session.Poll.Every(k.job.Limits.StallTimeout.Duration(), 4) + 2*trafficWindow
+	timeout := max(k.job.Limits.StallTimeout.Duration(), k.session.Poll.Rounds(4)) + 2*trafficWindow
 	if k.job.Limits.StallTimeout == 0 || idle < timeout {
 		return nil
 	}
@@ -282,6 +283,11 @@ func (k *MoveLogDir) stall(m *dirMove) *event.Blocker {
 
 func (k *MoveLogDir) startedByUs(m *dirMove) bool {
 	return k.session.Recorded.HasLogDirMove(m.DirMove.Request())
+}
+
+// isOwnInFlight reports whether ballast has started a move, and the move has not ended.
+func (k *MoveLogDir) isOwnInFlight(m *dirMove) bool {
+	return m.Status == step.Submitted && k.startedByUs(m)
 }
 
 // Ended releases the disk claims of the tasks, and records in the journal how ballast's moves have ended.
@@ -311,15 +317,14 @@ func (k *MoveLogDir) Gate(t *step.Task) *event.Blocker {
 		return k.health.RunningMove(t.Partition())
 	case to.Cordoned:
 		return event.ClusterBlocker(plans.GateDiskSpace, id, "Remove the cordon, or plan again.", "%s is cordoned", to)
-	case !k.disks.Fits(to, m.size) && len(to.Claims) == 0:
+	case !k.disks.Fits(to, m.size) && len(to.Claims) == 0: // While copies into it run, Admit holds the move back.
 		return k.disks.NoSpace(to, t.Partition(), m.size)
 	}
 	return cmp.Or(
 		k.brokers[id].stalled,
 		k.health.Unhealthy,
 		k.health.CatchingUp[id],
-		k.settings.Gate(settings.ThrottleGate,
-			temporary.LogDirRateKey(id), id),
+		k.settings.Gate(settings.ThrottleGate, temporary.LogDirRateKey(id), id),
 	)
 }
 
@@ -328,30 +333,29 @@ func (k *MoveLogDir) Gate(t *step.Task) *event.Blocker {
 // confirmed the throttle.
 func (k *MoveLogDir) Admit(ready []*step.Task) (start []*step.Task, err error) {
 	inFlight := lists.Filter(k.moves, func(m *dirMove) bool { return m.Status == step.Submitted })
-	queued := map[state.BrokerID]time.Duration{}
+	queued := map[state.BrokerID]time.Duration{} // how long each broker needs for the moves that it already has
 	for _, m := range inFlight {
 		queued[m.replica.Broker] += k.timeToCopy(m)
 	}
-	// The largest moves need the most headroom, so smaller ones must not take their space.
+	// A broker gets enough work to stay busy until the log dirs are read again.
+	fullQueue := max(time.Second, k.session.Poll.Rounds(1))
+
+	// The largest moves need the most headroom, so smaller ones must not take their space. Once a move does not fit
+	// into a log dir, all smaller moves into it wait too.
 	slices.SortStableFunc(ready, func(a, b *step.Task) int { return cmp.Compare(k.byTask[b].size, k.byTask[a].size) })
-	isAwaited := map[*disks.LogDir]bool{}
+	lacksSpace := map[*disks.LogDir]bool{}
 	for _, t := range ready {
 		m := k.byTask[t]
 		id := m.replica.Broker
 		to := k.disks.Dir(id, t.DirMove.To)
-		t.SetTurnIf(k.session.TimeLeft() > 0 && queued[id]+k.timeToCopy(m) > k.session.TimeLeft(), step.TooLong)
-		t.NeverFits = t.Turn == step.TooLong && k.timeToCopy(m) > k.session.MaxDuration
-		hasFullQueue := queued[id] >= k.session.Poll.Every(time.Second, 1)
-		isBusy := hasFullQueue || len(inFlight)+len(start) >= k.job.Limits.MaxBatchPartitions
-		isAwaited[to] = isAwaited[to] || !k.disks.Fits(to, m.size)
-		if t.Turn == step.TooLong || isBusy || isAwaited[to] {
+		k.markIfTooLong(m, queued[id])
+		lacksSpace[to] = lacksSpace[to] || !k.disks.Fits(to, m.size)
+		isBatchFull := len(inFlight)+len(start) >= k.job.Limits.MaxBatchPartitions
+		if t.Turn == step.TooLong || lacksSpace[to] || isBatchFull || queued[id] >= fullQueue {
 			continue
 		}
-		if rates := k.reassign.throttles.rates; rates != nil {
-			rates.Inherit(nil)
-		}
-		k.brokers[id].throttled = true
-		if k.limit() > 0 && !k.settings.InPlace(temporary.LogDirRateKey(id), k.brokers[id].rate, id) {
+		k.prepareThrottle(id)
+		if k.awaitsThrottle(id) {
 			continue
 		}
 		queued[id] += k.timeToCopy(m)
@@ -359,6 +363,26 @@ func (k *MoveLogDir) Admit(ready []*step.Task) (start []*step.Task, err error) {
 		start = append(start, t)
 	}
 	return start, nil
+}
+
+// markIfTooLong notes whether a move would end after -max-duration, if it first has to queue for the given time.
+func (k *MoveLogDir) markIfTooLong(m *dirMove, queued time.Duration) {
+	hasDeadline := k.session.TimeLeft() > 0
+	m.SetTurnIf(hasDeadline && queued+k.timeToCopy(m) > k.session.TimeLeft(), step.TooLong)
+	m.NeverFits = m.Turn == step.TooLong && k.timeToCopy(m) > k.session.MaxDuration
+}
+
+// prepareThrottle makes Temporary ask for a broker's throttle. From now on, the rates of earlier runs no longer apply.
+func (k *MoveLogDir) prepareThrottle(id state.BrokerID) {
+	if rates := k.rates(); rates != nil {
+		rates.StopInheriting()
+	}
+	k.brokers[id].throttled = true
+}
+
+// awaitsThrottle reports whether the run has a throttle that a broker has not confirmed yet.
+func (k *MoveLogDir) awaitsThrottle(id state.BrokerID) bool {
+	return k.limit() > 0 && !k.settings.InPlace(temporary.LogDirRateKey(id), k.brokers[id].rate, id)
 }
 
 // timeToCopy estimates how long the rest of a move takes at the full throttle.
@@ -390,8 +414,10 @@ func (k *MoveLogDir) whyUnsafe(m *dirMove) string {
 	// The source log dir grows while retention is stopped. After a cancel, retention can take five minutes
 	// to run again (log.retention.check.interval.ms), so look twice that far ahead.
 	const horizon = 2 * 5 * 60 // This is in seconds.
-	seconds := min(horizon, (m.size-log.FutureBytes)/cmp.Or(k.rateOf(m.replica.Broker), schedule.Unthrottled))
-	if growth := m.writeRate * seconds; log.Dir.Usable.Known && growth > log.Dir.Usable.Bytes {
+	bytesPerSecond := cmp.Or(k.rateOf(m.replica.Broker), schedule.Unthrottled)
+	secondsLeft := (m.size - log.FutureBytes) / bytesPerSecond
+	growth := m.writeRate * min(secondsLeft, horizon)
+	if log.Dir.Usable.Known && growth > log.Dir.Usable.Bytes {
 		return fmt.Sprintf("%s has only %s free, and would grow by %s while the move stops retention",
 			log.Dir, phrase.Bytes(log.Dir.Usable.Bytes), phrase.Bytes(growth))
 	}
@@ -405,7 +431,7 @@ func (k *MoveLogDir) whyUnsafe(m *dirMove) string {
 // move is throttled to almost nothing, and the run stops waiting for it.
 func (k *MoveLogDir) CancelUnsafe() (tried bool, err error) {
 	for _, m := range k.moves {
-		canCancel := m.Status == step.Submitted && k.startedByUs(m) && m.stuck == nil
+		canCancel := k.isOwnInFlight(m) && m.stuck == nil
 		if !canCancel || !k.brokers[m.replica.Broker].answered {
 			continue
 		}
@@ -432,8 +458,14 @@ func (k *MoveLogDir) CancelUnsafe() (tried bool, err error) {
 	return tried, nil
 }
 
+// throttles returns the throttles that both kinds of move share.
+func (k *MoveLogDir) throttles() *throttles { return k.reassign.throttles }
+
+// rates returns the control of their rates, or nil if the run has no throttle.
+func (k *MoveLogDir) rates() *throttle.Rates { return k.throttles().rates }
+
 // limit returns the throttle in bytes per second, or 0 if there is none.
-func (k *MoveLogDir) limit() int64 { return k.reassign.throttles.ceiling() }
+func (k *MoveLogDir) limit() int64 { return k.throttles().ceiling() }
 
 // rateOf returns the bytes per second at which a broker is currently allowed to copy, or 0 if there is no
 // throttle.
@@ -441,53 +473,69 @@ func (k *MoveLogDir) rateOf(id state.BrokerID) int64 {
 	if k.limit() == 0 {
 		return 0
 	}
-	return k.reassign.throttles.rates.Of(id)
+	return k.rates().Of(id)
 }
 
-// Temporary asks for a throttle on each broker that moves replicas, or is about to. The rate at which
-// producers write to those replicas is added to the throttle, because the copy must keep up with it.
+// Temporary asks for a throttle on each broker that moves replicas, or is about to.
 func (k *MoveLogDir) Temporary(wanted temporary.Wanted) {
-	writeRates := map[state.BrokerID]int64{}
-	awaited := map[state.BrokerID]bool{}
-	uses := rateUses{}
-	for _, m := range k.moves {
-		id := m.replica.Broker
-		key := temporary.LogDirRateKey(id)
-		inFlight := m.Status == step.Submitted && k.startedByUs(m)
-		next := m.Status == step.Pending && m.WillRun(k.session.Stopping) && k.brokers[id].throttled
-		if m.Status == step.Pending && m.WillRun(k.session.Stopping) && k.limit() > 0 {
-			uses.add(key, false) // It queues behind earlier moves, so they get this run's rate.
-		}
+	hasThrottle := k.limit() > 0
+	for _, m := range lists.Filter(k.moves, k.isOwnInFlight) {
+		key := temporary.LogDirRateKey(m.replica.Broker)
 		switch {
-		case inFlight && k.session.Pause != nil:
-			k.reassign.throttles.slower.lower(wanted, key)
-		case k.limit() > 0 && (inFlight || next):
-			writeRates[id] += m.writeRate
-			awaited[id] = awaited[id] || next
-			uses.add(key, m.Unrelated)
-		case inFlight:
-			takesNewRate := !m.Unrelated && (k.job.ThrottleGiven || isLeftByPause(k.session, k.job, key))
-			if !takesNewRate {
-				wanted.Keep(key) // Keep the rate of the earlier run that started the move.
-			}
+		case k.session.Pause != nil:
+			k.throttles().slower.lower(wanted, key)
+		case !hasThrottle && !k.takesNewRate(m):
+			wanted.Keep(key) // Keep the rate of the earlier run that started the move.
 		}
 	}
-	if k.limit() > 0 {
-		for key, rate := range k.reassign.throttles.rates.LogDirThrottles(k.session.View.At, writeRates) {
-			id, _ := key.Broker()
-			b := k.brokers[id]
-			isHeld := awaited[id] && k.reassign.throttles.isUnconfirmed(key, b.rate, id)
-			if next := strconv.FormatInt(rate, 10); !isHeld || isCut(b.rate, next) {
-				b.rate = next
-			}
-			wanted[key] = temporary.Want{Value: b.rate, Steered: k.reassign.throttles.isSteered(b.rate)}
-		}
+	if hasThrottle {
+		k.wantRates(wanted)
 	}
-	k.reassign.throttles.keepEarlierRates(wanted, uses)
 	for _, m := range k.moves {
 		if m.stuck != nil && m.Status == step.Submitted {
 			// The lowest possible rate almost pauses the move.
 			wanted[temporary.LogDirRateKey(m.replica.Broker)] = temporary.Want{Value: "1"}
 		}
 	}
+}
+
+// takesNewRate reports whether a move of an earlier run gives up its rate, because -throttle replaces that rate, or
+// because only a pause has set it.
+func (k *MoveLogDir) takesNewRate(m *dirMove) bool {
+	key := temporary.LogDirRateKey(m.replica.Broker)
+	return !m.Unrelated && (k.job.ThrottleGiven || isLeftByPause(k.session, k.job, key))
+}
+
+// wantRates asks for the rates of a run that has a throttle. The rate at which producers write to the moving replicas
+// is added to the throttle, because the copy must keep up with it.
+func (k *MoveLogDir) wantRates(wanted temporary.Wanted) {
+	writeRates := map[state.BrokerID]int64{}
+	hasMoveToStart := map[state.BrokerID]bool{}
+	uses := rateUses{}
+	for _, m := range k.moves {
+		id := m.replica.Broker
+		key := temporary.LogDirRateKey(id)
+		willStart := m.Status == step.Pending && m.WillRun(k.session.Stopping)
+		if willStart {
+			uses.addOwn(key) // It queues behind earlier moves, so they get this run's rate.
+		}
+		isAboutToStart := willStart && k.brokers[id].throttled
+		runsUnpaused := k.isOwnInFlight(m) && k.session.Pause == nil
+		if isAboutToStart || runsUnpaused {
+			writeRates[id] += m.writeRate
+			hasMoveToStart[id] = hasMoveToStart[id] || isAboutToStart
+			uses.add(key, m.Unrelated)
+		}
+	}
+	for key, bytesPerSecond := range k.rates().LogDirThrottles(k.session.View.At, writeRates) {
+		id, _ := key.Broker()
+		b := k.brokers[id]
+		newRate := strconv.FormatInt(bytesPerSecond, 10)
+		awaitsConfirmation := hasMoveToStart[id] && k.throttles().isUnconfirmed(key, b.rate, id)
+		if !awaitsConfirmation || isCut(b.rate, newRate) {
+			b.rate = newRate
+		}
+		wanted[key] = temporary.Want{Value: b.rate, Steered: k.throttles().isSteered(b.rate)}
+	}
+	k.throttles().keepEarlierRates(wanted, uses)
 }

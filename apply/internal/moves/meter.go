@@ -183,6 +183,7 @@ func (m *meter) indices(brokers []state.BrokerID) (out []int32) {
 // cluster the leaders are asked less often than the receivers.
 func (m *meter) measure(often bool) bool {
 	now := m.session.Clock.Now()
+	// The time between two readings grows with the age of the run, from a second to sizesEvery.
 	least := max(min(m.session.Elapsed()/5, sizesEvery), time.Second)
 	if often {
 		least = time.Second
@@ -191,14 +192,14 @@ func (m *meter) measure(often bool) bool {
 		return false
 	}
 	m.measured = now
-	withLeaders := now.Sub(m.sized) >= m.session.Poll.Every(least, 8)
+	withLeaders := now.Sub(m.sized) >= max(least, m.session.Poll.Rounds(8))
 	due := lists.Filter(m.queue.front, func(mv *move) bool { return mv.Status == step.Submitted && len(mv.receivers) > 0 })
 	ask := m.receiverQueries()
 	if withLeaders {
 		due = append(due, m.pendingToMeasure()...)
 		m.addLeaderQueries(ask, due)
 	}
-	if !m.readLogDirs(ask) {
+	if hasAsked := m.readLogDirs(ask); !hasAsked {
 		return false
 	}
 	if withLeaders {
@@ -352,7 +353,8 @@ func (m *meter) measureTraffic(moves []*move, now time.Time) {
 	due := lists.Filter(moves, func(mv *move) bool {
 		leader := m.session.View.Leader(mv.Partition())
 		answers := m.session.View.Alive[leader] && !now.Before(m.unresponsive[leader])
-		return answers && mv.isDue(now, mv.Status == step.Submitted)
+		isCopying := mv.Status == step.Submitted
+		return answers && mv.isDue(now, isCopying)
 	})
 	if len(due) == 0 {
 		return
@@ -379,8 +381,10 @@ func (m *meter) measureTraffic(moves []*move, now time.Time) {
 		if !mv.duringCopy {
 			mv.copyFrom = o.CopyFrom
 		}
-		mv.untiered = state.Size{Bytes: size - log.BytesBefore(mv.copyFrom), Known: mv.copyFrom > o.Earliest}
-		mv.addReading(log, mv.Status == step.Submitted)
+		skipsRecords := mv.copyFrom > o.Earliest
+		mv.untiered = state.Size{Bytes: size - log.BytesBefore(mv.copyFrom), Known: skipsRecords}
+		isCopying := mv.Status == step.Submitted
+		mv.addReading(log, isCopying)
 		m.disks.WriteRates[mv.Partition()] = mv.writeRate
 	}
 }
@@ -428,9 +432,8 @@ func outlineOf(p *state.Partition) outline {
 	}
 }
 
-// updateCopies recomputes mv.remaining and the move's progress from the partition's metadata and
-// the last reading of the log dirs.
-func (m *meter) updateCopies(mv *move, p *state.Partition) {
+// remainingOf describes what a move still has to copy, for package schedule.
+func (m *meter) remainingOf(mv *move, p *state.Partition) schedule.Move {
 	c := schedule.Move{
 		Bytes:     -1,
 		Source:    schedule.None,
@@ -454,9 +457,15 @@ func (m *meter) updateCopies(mv *move, p *state.Partition) {
 	c.Live = len(m.session.View.Online(p, mv.sources))
 	c.LiveAfter = len(m.session.View.Online(p, mv.Move.After))
 	c.Unwritable = c.IsRepair() && p.Leader != state.NoLeader && restoresWrites(m.session, m.job, *mv.Move)
+	return c
+}
+
+// updateCopies recomputes mv.remaining and the move's progress from the partition's metadata and
+// the last reading of the log dirs.
+func (m *meter) updateCopies(mv *move, p *state.Partition) {
 	previousSize := mv.remaining.Bytes
+	mv.remaining = m.remainingOf(mv, p)
 	mv.copies = len(mv.receivers)
-	mv.remaining = c
 	mv.outline = outlineOf(p)
 
 	mv.arrived = 0
@@ -475,7 +484,7 @@ func (m *meter) updateCopies(mv *move, p *state.Partition) {
 		mv.onDisk[id] = copied
 		if inSync {
 			mv.joined = state.Union(mv.joined, id)
-			mv.arrived += max(c.Bytes, 0) + 1 // The extra byte makes joining the ISR count as progress.
+			mv.arrived += max(mv.remaining.Bytes, 0) + 1 // The extra byte makes joining the ISR count as progress.
 		} else {
 			mv.arrived += copied
 		}
@@ -504,17 +513,23 @@ func (m *move) stalled() bool { return m.Blocker != nil && m.Blocker.Gate == sta
 // twice as long. The run does not wait for such a move.
 func (m *meter) stall(mv *move, p *state.Partition) *event.Blocker {
 	now := m.session.View.At
-	timeout := m.session.Poll.Every(m.job.Limits.StallTimeout.Duration(), 4)
+	timeout := max(m.job.Limits.StallTimeout.Duration(), m.session.Poll.Rounds(4))
 	if mv.advanced.IsZero() {
 		mv.advanced = now.Add(slowStart)
 	}
-	mv.noteBacklog(now, m.session.Poll.Every(backlogWindow, 16))
+	mv.noteBacklog(now, max(backlogWindow, m.session.Poll.Rounds(16)))
 	standsStill := now.Sub(mv.advanced) >= timeout
 	neverCatchesUp := mv.fallsBehind() && now.Sub(mv.behindSince) >= 2*max(timeout, 4*trafficWindow)
 	stalled := standsStill || neverCatchesUp
 	if m.job.Limits.StallTimeout == 0 || !stalled {
 		return nil
 	}
+	return m.explainStall(mv, p, standsStill).LastingIf(true)
+}
+
+// explainStall returns a blocker with the most likely cause of a stall. If standsStill is false, the move advances,
+// but no faster than its producers write.
+func (m *meter) explainStall(mv *move, p *state.Partition, standsStill bool) *event.Blocker {
 	const advice = "Check the logs of its brokers. " +
 		"If producers write more than the brokers can copy, move it at a quieter time."
 	blocker := event.PartitionBlocker(stallGate, mv.Partition(), event.NoBroker, advice,
@@ -543,9 +558,9 @@ func (m *meter) stall(mv *move, p *state.Partition) *event.Blocker {
 		blocker = event.PartitionBlocker(stallGate, mv.Partition(), waiting[0], state.StartCopyAdvice(waiting[0]),
 			"all of its records are in tiered storage, and broker %d waits for a local one", waiting[0])
 	case standsStill:
-		blocker.Why = fmt.Sprintf("its copy has made no progress for %s", phrase.Round(now.Sub(mv.advanced)))
+		blocker.Why = fmt.Sprintf("its copy has made no progress for %s", phrase.Round(m.session.View.At.Sub(mv.advanced)))
 	}
-	return blocker.LastingIf(true)
+	return blocker
 }
 
 // noteBacklog samples the bytes that are left to copy, at the given interval, and updates behindSince.

@@ -19,7 +19,8 @@ func (k *Reassign) findOutage() (partitions []state.TopicPartition) {
 		if m.later != nil || m.Unrelated || !restoresWrites(k.session, k.job, *m.Move) {
 			continue
 		}
-		after := &state.Partition{Replicas: m.Move.After, ISR: view.Online(view.Partition(m.Partition()), m.Move.After)}
+		online := view.Online(view.Partition(m.Partition()), m.Move.After)
+		after := &state.Partition{Replicas: m.Move.After, ISR: online}
 		if view.Writable(after, minISRDuringMoves(k.job, m.Topic)) {
 			partitions = append(partitions, m.Partition())
 		}
@@ -79,7 +80,8 @@ func (k *Reassign) copiesLeft() (copies int) {
 		if m.whole != nil {
 			planned = m.whole
 		}
-		copies += state.CountWithout(state.Without(planned.After, m.sources), p.ISR)
+		added := state.Without(planned.After, m.sources)
+		copies += state.CountWithout(added, p.ISR)
 	}
 	return copies
 }

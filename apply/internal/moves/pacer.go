@@ -61,7 +61,7 @@ const (
 func (p *pacer) measure() {
 	rates := p.throttles.rates
 	switch {
-	case rates == nil, p.job.Limits.MaxWriteDelay == 0:
+	case rates == nil, p.job.Limits.MaxWriteDelay == 0: // There is no rate to adapt, or no limit to adapt it to.
 	case !p.began:
 		p.measureBaseline(rates)
 	case p.monitor != nil && p.monitor.Due() && p.session.Clock.Now().Sub(p.measured) >= p.session.Poll.Interval:
@@ -71,6 +71,7 @@ func (p *pacer) measure() {
 
 func (p *pacer) measureBaseline(rates *throttle.Rates) {
 	isPlanned := func(t *step.Task) bool {
+		// During a pause, only repairs copy.
 		canCopy := p.session.Pause == nil || (t.Move != nil && restoresWrites(p.session, p.job, *t.Move))
 		return t.Step != nil && !t.Finished() && canCopy
 	}
@@ -83,8 +84,9 @@ func (p *pacer) measureBaseline(rates *throttle.Rates) {
 	}
 	maxDelay := p.job.Limits.MaxWriteDelay.Duration()
 	monitor := delay.NewMonitor(p.session.Cluster, p.session.Clock, p.session.IsRealTime(), maxDelay)
-	switch err := monitor.MeasureBaseline(p.session.ReadCtx, p.session.View.Snapshot, planned); {
-	case p.session.StopReason() != nil:
+	err := monitor.MeasureBaseline(p.session.ReadCtx, p.session.View.Snapshot, planned)
+	switch {
+	case p.session.StopReason() != nil: // The run is ending, so a warning would be of no use.
 	case errors.Is(err, delay.ErrNoFollowers):
 		p.session.Emit(event.Event{
 			Kind:    event.Skipped,

@@ -100,7 +100,8 @@ func balancesLeader(job *step.Job, tp state.TopicPartition) bool {
 	case slices.Contains(a.Causes, plans.BalanceAddress):
 		return true
 	}
-	return !job.Plan.Scope.ByKeys && !slices.Contains(a.Reasons, plans.ReasonPin)
+	isMerged := job.Plan.Scope.ByKeys
+	return !isMerged && !slices.Contains(a.Reasons, plans.ReasonPin)
 }
 
 // isSlowed reports whether ballast is copying a partition, and the pause applies to that copy.

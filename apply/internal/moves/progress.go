@@ -73,20 +73,26 @@ func (pr *progressReporter) report(s *session.Session, pace throttle.Pace) {
 		return
 	}
 	pr.reportedDone = p.MovesDone
-	if pr.wasUnmeasured {
-		pr.samples = nil
-	}
-	pr.wasUnmeasured = len(pr.adopted) > 0
-	pr.samples = append(pr.samples, sample{now, p.BytesDone})
-	for len(pr.samples) > 2 && now.Sub(pr.samples[1].at) >= rateWindow {
-		pr.samples = pr.samples[1:]
-	}
+	pr.addSample(sample{now, p.BytesDone})
 	if first := pr.samples[0]; now.After(first.at) && p.BytesDone > first.bytes {
 		p.Rate = float64(p.BytesDone-first.bytes) / now.Sub(first.at).Seconds()
 		p.Left = float64(p.Bytes-p.BytesDone) / p.Rate
 	}
 	pr.rate = p.Rate
 	s.Emit(event.Event{Kind: event.Progressed, Progress: &p, Message: pr.describe(&p)})
+}
+
+// addSample adds a sample of the copied bytes. It drops the samples that are older than rateWindow, or that lack the
+// bytes of an adopted move.
+func (pr *progressReporter) addSample(latest sample) {
+	if pr.wasUnmeasured {
+		pr.samples = nil
+	}
+	pr.wasUnmeasured = len(pr.adopted) > 0
+	pr.samples = append(pr.samples, latest)
+	for len(pr.samples) > 2 && latest.at.Sub(pr.samples[1].at) >= rateWindow {
+		pr.samples = pr.samples[1:]
+	}
 }
 
 // describe returns the message of a progress event. If there are no bytes to copy, it only counts the moves.

@@ -62,14 +62,17 @@ func (q *queue) setAside(candidates, chosen []*move) {
 	isChosen := lists.Set(chosen)
 	queued := map[state.BrokerID]int{}
 	for i, m := range candidates {
-		isFar := i >= first && i < len(candidates)-smallest && m.Turn == step.Next && !m.Ours && !isChosen[m]
+		isInMiddle := i >= first && i < len(candidates)-smallest
+		isUntouched := m.Turn == step.Next && !m.Ours && !isChosen[m]
+		isFar := isInMiddle && isUntouched
 		for _, id := range m.receivers {
 			queued[id]++
 			isFar = isFar && queued[id] > firstOfReceiver
 		}
 		if isFar {
 			m.Turn = step.FarBack
-			q.back, q.isInBack[m] = append(q.back, m), true
+			q.back = append(q.back, m)
+			q.isInBack[m] = true
 		}
 	}
 	q.front = slices.DeleteFunc(q.front, func(m *move) bool { return m.Turn == step.FarBack })
@@ -78,7 +81,9 @@ func (q *queue) setAside(candidates, chosen []*move) {
 // bringBack undoes setAside. It is called whenever the loop checks all tasks.
 func (q *queue) bringBack() {
 	for _, m := range q.back {
-		m.SetTurnIf(false, step.FarBack)
+		if m.Turn == step.FarBack {
+			m.Turn = step.Next
+		}
 	}
 	q.front, q.back = append(q.front, q.back...), nil
 	clear(q.isInBack)

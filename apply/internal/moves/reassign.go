@@ -155,7 +155,8 @@ func (k *Reassign) Tasks(steps []*plans.Step) []*step.Task {
 			Reply:   step.Confirmed,
 		}
 		tasks = append(tasks, t)
-		if earlier := k.addMove(t); later != nil {
+		earlier := k.addMove(t)
+		if later != nil {
 			earlier.later, later.earlier = later, earlier
 		}
 	}
@@ -174,6 +175,12 @@ func (k *Reassign) Tasks(steps []*plans.Step) []*step.Task {
 	k.writes = newWriteGuard(k.session, k.job, k.settings)
 	k.outage = k.findOutage()
 	return tasks
+}
+
+// includeDirMoves makes the pacer and the progress reports cover moves between log dirs too. Call it after Tasks.
+func (k *Reassign) includeDirMoves(moves []*dirMove) {
+	k.pacer.dirMoves = moves
+	k.progress.dirMoves = moves
 }
 
 func (k *Reassign) addMove(t *step.Task) *move {
@@ -204,16 +211,20 @@ func (k *Reassign) isRunning(t *step.Task, p *state.Partition) bool {
 // hasArrived reports whether a partition is on the replicas of a task. If the task only waits for one of ballast's
 // earlier moves, the replica order does not matter.
 func (k *Reassign) hasArrived(t *step.Task, p *state.Partition) bool {
-	onlyWaits := t.Step == nil || (slices.Equal(t.Move.Before, t.Move.After) && startedByBallast(k.session, t))
 	if p.IsOn(t.Move.After) {
 		return true
 	}
+	changesNothing := slices.Equal(t.Move.Before, t.Move.After)
+	onlyWaits := t.Step == nil || (changesNothing && startedByBallast(k.session, t))
 	return onlyWaits && !p.InFlight() && state.SameSet(p.Replicas, t.Move.After)
 }
 
 // Read measures the copies and the write delay, and rechecks the moves that the write guard has blocked.
 func (k *Reassign) Read([]*step.Task) error {
-	if rates := k.throttles.rates; k.meter.measure(rates != nil && rates.Gated()) && rates != nil {
+	rates := k.throttles.rates
+	isGated := rates != nil && rates.Gated() // The control of such rates needs frequent readings.
+	hasMeasured := k.meter.measure(isGated)
+	if hasMeasured && rates != nil {
 		rates.NoteCopied(k.meter.measured, k.meter.copied())
 	}
 	k.pacer.measure()
@@ -287,7 +298,7 @@ func (k *Reassign) Ended(tasks []*step.Task) error {
 	var arrived, lost []plans.Move
 	for _, t := range tasks {
 		switch {
-		case !startedByBallast(k.session, t), k.sharesRecord(k.byTask[t]):
+		case !startedByBallast(k.session, t), k.sharesRecord(k.byTask[t]): // It has no record of its own to close.
 		case t.Status == step.Succeeded && t.Step != nil:
 			arrived = append(arrived, k.session.Recorded.Moves[t.Partition()])
 		default:
@@ -507,7 +518,8 @@ func (k *Reassign) warnNotCancelled(refused []step.Left) {
 	}
 }
 
-// startedByBallast reports whether the journal has the move of a task.
+// startedByBallast reports whether the journal has the move of a task. If a retarget got no answer, the record stands
+// for both the new and the earlier move.
 func startedByBallast(s *session.Session, t *step.Task) bool {
 	m, known := s.Recorded.Moves[t.Partition()]
 	earlier := plans.Move{Before: m.Before, After: s.Recorded.Retargets[t.Partition()].Earlier}

@@ -84,11 +84,12 @@ func (w *slower) slowCopies(wanted temporary.Wanted, steered map[state.TopicPart
 	var slowed []state.TopicPartition
 	var repairing []state.BrokerID
 	for _, m := range w.session.Recorded.SortedMoves() {
-		switch tp := m.Key(); {
-		case steered[tp]:
+		tp := m.Key()
+		switch {
+		case steered[tp]: // Its throttles are already in wanted.
 		case mayStart(w.session.View.Partition(tp), m):
 			w.keep(wanted, tp)
-		case len(ownReceivers(w.session, tp)) == 0:
+		case len(ownReceivers(w.session, tp)) == 0: // It has nothing left to copy.
 		case isSlowed(w.session, w.job, tp):
 			slowed = append(slowed, tp)
 		default:

@@ -130,7 +130,7 @@ func (g *spaceGuard) targets(m *move) (targets []*disks.LogDir, fits bool, block
 	for _, id := range m.newReceivers() {
 		dir, hasSpace := g.disks.Choose(g.copyOf(m, id))
 		switch {
-		case g.plannedUnchecked(m):
+		case g.plannedUnchecked(m): // It starts without a check, and Kafka chooses the log dir.
 		case len(g.disks.Dirs[id]) == 0, g.meter.isUnresponsive(id):
 			return nil, false, event.ClusterBlocker("unknown", id, "Check that it answers.",
 				"broker %d does not report its free space", id)
@@ -293,9 +293,10 @@ func (g *spaceGuard) whyCopyUnsafe(r disks.Replica, rate int64) string {
 		return ""
 	}
 	// While a copy is being redirected, it also keeps growing in the wrong log dir.
-	untilNextCheck := min(c.Left, cmp.Or(rate, schedule.Unthrottled)*int64(2*sizesEvery/time.Second))
+	const secondsUntilNextCheck = int64(2 * sizesEvery / time.Second)
+	growth := min(c.Left, cmp.Or(rate, schedule.Unthrottled)*secondsUntilNextCheck)
 	wrong := g.disks.Logs[r].Dir
-	if wrong != nil && wrong != c.Dir && wrong.Usable.Known && wrong.Usable.Bytes < untilNextCheck {
+	if wrong != nil && wrong != c.Dir && wrong.Usable.Known && wrong.Usable.Bytes < growth {
 		return fmt.Sprintf("Kafka has put it into %s, which has only %s free", wrong, phrase.Bytes(wrong.Usable.Bytes))
 	}
 	return g.disks.WhyUnsafe(c.Dir)

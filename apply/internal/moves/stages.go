@@ -79,6 +79,7 @@ func (k *Reassign) continueFrom(replicas []state.BrokerID, m *move, p *state.Par
 	m.sources, m.receivers = rest.Before, state.Without(rest.After, rest.Before)
 	m.SetStatus(step.Pending)
 	m.Reply, m.Retries = step.Unconfirmed, 0
+	// The progress starts again. What is known about the partition itself, and the bytes already counted, stay.
 	m.copyProgress = copyProgress{counted: m.counted, copyFrom: m.copyFrom, untiered: m.untiered, writeMeter: m.writeMeter}
 	k.meter.updateCopies(m, p)
 	delete(k.throttles.listed, m) // The throttle that is in place does not cover the new receivers.
@@ -100,7 +101,7 @@ func (k *Reassign) noteRefusedStages(tasks []*step.Task, errs []error) {
 func (m *move) addOtherStage(p *event.Progress) {
 	bytes := max(m.remaining.Bytes, 0) * int64(max(m.plannedCopies-m.copies, 0))
 	p.Bytes += bytes
-	if m.whole == nil {
+	if m.whole == nil { // The other stage is the first one, which is over.
 		p.BytesDone += bytes
 	}
 }

@@ -53,7 +53,7 @@ func (k *Reassign) followEarlier(m *move, p *state.Partition) {
 func (k *Reassign) replacementOf(m *move, p *state.Partition) plans.Replacement {
 	switch {
 	case !k.isEarlierRunning(m):
-		return 0
+		return 0 // There is nothing to replace.
 	case k.session.View.Ending[m.Partition()], !state.SameSet(p.Target(), m.Move.Before):
 		return plans.FinishFirst
 	}
@@ -120,7 +120,8 @@ func (k *Reassign) replacementGate(m *move) *event.Blocker {
 	if m.replacement != plans.CancelFirst {
 		return nil
 	}
-	if state.CountWithout(p.ISR, p.Adding) == 0 || k.space.producersNeed(m.earlier) {
+	onlyNewAreInSync := state.CountWithout(p.ISR, p.Adding) == 0
+	if onlyNewAreInSync || k.space.producersNeed(m.earlier) {
 		const advice = "Start its brokers, or lower its min.insync.replicas."
 		return event.PartitionBlocker(takeoverGate, m.Partition(), event.NoBroker, advice,
 			"its move to %v cannot be cancelled, because producers need a new replica", p.Target())

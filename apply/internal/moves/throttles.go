@@ -97,7 +97,8 @@ func (t *throttles) followSignal() {
 // applies reports whether a move needs a throttle, now or when it starts. The moves of other
 // tools get none.
 func (t *throttles) applies(m *move) bool {
-	switch p := t.session.View.Partition(m.Partition()); {
+	p := t.session.View.Partition(m.Partition())
+	switch {
 	case len(m.receivers) == 0, p == nil:
 		return false
 	case t.keepsRate(m) && t.unthrottled[m]: // It began without a throttle, and stays so.
@@ -131,12 +132,13 @@ func (t *throttles) copyOf(m *move) *throttle.Copy {
 	if m.replacement == plans.CancelFirst && m.Status == step.Pending {
 		receivers = m.receivers // The cancel also drops the new replicas that are in sync.
 	}
+	liveOthers := t.session.View.Live(state.Without(p.Replicas, receivers))
 	c := &throttle.Copy{
 		TopicPartition: m.Partition(),
 		Leader:         p.Leader,
 		Sources:        m.sources,
 		Receivers:      receivers,
-		Followers:      max(len(t.session.View.Live(state.Without(p.Replicas, receivers)))-1, 0),
+		Followers:      max(len(liveOthers)-1, 0), // One of them is the leader.
 		WriteRate:      m.writeRate,
 		Pending:        m.Status == step.Pending,
 		Lagging:        len(state.Without(t.session.View.CatchingUp(p), m.receivers)) > 0,
@@ -162,7 +164,7 @@ func (t *throttles) prepare(chosen []*move) {
 	}
 	t.next = next
 	if len(chosen) > 0 && t.rates != nil {
-		t.rates.Inherit(nil)
+		t.rates.StopInheriting()
 	}
 }
 
@@ -201,8 +203,11 @@ func (t *throttles) settingsOf(m *move) iter.Seq2[temporary.Key, []state.BrokerI
 // inPlace reports whether a move can start as far as throttles are concerned. An urgent move does not wait for brokers
 // that are behind, so it only needs a throttle that Kafka has accepted.
 func (t *throttles) inPlace(m *move) bool {
-	if isConfirmed := t.isConfirmed(m); isConfirmed || !m.IsUrgent() {
-		return isConfirmed
+	if t.isConfirmed(m) {
+		return true
+	}
+	if !m.IsUrgent() {
+		return false
 	}
 	for key, brokers := range t.settingsOf(m) {
 		if !t.settings.InPlace(key, t.asked[key], brokers...) && !t.settings.IsAccepted(key, t.asked[key], brokers...) {
@@ -229,7 +234,8 @@ func (t *throttles) isConfirmed(m *move) bool {
 func (t *throttles) gate(m *move) *event.Blocker {
 	for key, brokers := range t.settingsOf(m) {
 		blocker := t.settings.Gate(settings.ThrottleGate, key, brokers...)
-		if blocker != nil && !(blocker.IsLag() && m.IsUrgent()) {
+		overtakes := blocker.IsLag() && m.IsUrgent()
+		if blocker != nil && !overtakes {
 			return blocker
 		}
 	}
@@ -243,23 +249,21 @@ func (t *throttles) temporary(wanted temporary.Wanted) {
 	uses := rateUses{}
 	var keepingRates []state.BrokerID
 	for _, m := range t.queue.front {
-		brokers := slices.Concat(m.sources, m.receivers)
-		switch applies := t.applies(m); {
-		case applies && m.Status != step.Pending && t.listed[m] == nil && t.copyOf(m) != nil:
-			wanted.Keep(ThrottleKeys(m.Topic, brokers)...) // Keep the throttles that the earlier run has set.
-		case applies:
-			keepingRates = state.Union(keepingRates, brokers...)
-		}
-		for key, brokers := range t.settingsOf(m) {
-			isAwaited := m.Status == step.Pending
-			_, isRate := key.Broker()
-			if isRate {
-				uses.add(key, t.keepsRate(m))
+		if t.applies(m) {
+			involved := slices.Concat(m.sources, m.receivers)
+			if t.isCopyingUnlisted(m) {
+				wanted.Keep(ThrottleKeys(m.Topic, involved)...) // Keep the throttles that the earlier run has set.
+			} else {
+				keepingRates = state.Union(keepingRates, involved...)
 			}
-			// While brokers are behind, a move starts only if all of its rates stand still at the same time.
-			isHeld := t.isUnconfirmed(key, t.asked[key], brokers...) || (m.Blocker.IsLag() && t.asked[key] != "")
-			if isRate && isAwaited && isHeld && !isCut(t.asked[key], values[key]) {
-				values[key] = t.asked[key]
+		}
+		isAwaited := m.Status == step.Pending
+		for key, brokers := range t.settingsOf(m) {
+			if _, isRate := key.Broker(); isRate {
+				uses.add(key, t.keepsRate(m))
+				if isAwaited && t.mustStandStill(m, key, brokers) && !isCut(t.asked[key], values[key]) {
+					values[key] = t.asked[key]
+				}
 			}
 			wanted[key] = temporary.Want{
 				Brokers: state.Union(wanted[key].Brokers, brokers...),
@@ -279,6 +283,20 @@ func (t *throttles) temporary(wanted temporary.Wanted) {
 	if t.session.Pause != nil {
 		t.slowForPause(wanted)
 	}
+}
+
+// isCopyingUnlisted reports whether a move is still copying, but did not fit into the throttled replica lists.
+func (t *throttles) isCopyingUnlisted(m *move) bool {
+	return m.Status != step.Pending && t.listed[m] == nil && t.copyOf(m) != nil
+}
+
+// mustStandStill reports whether a rate must keep its last requested value, so that a pending move can start.
+func (t *throttles) mustStandStill(m *move, key temporary.Key, brokers []state.BrokerID) bool {
+	if t.isUnconfirmed(key, t.asked[key], brokers...) {
+		return true
+	}
+	// While brokers are behind, a move starts only if all of its rates stand still at the same time.
+	return m.Blocker.IsLag() && t.asked[key] != ""
 }
 
 // isUnconfirmed reports whether a rate was requested, but the brokers have not confirmed it yet. Callers

@@ -27,7 +27,7 @@ type writeMeter struct {
 
 // isDue reports whether it is time for the next reading.
 func (w *writeMeter) isDue(now time.Time, copying bool) bool {
-	window := now.Sub(w.since) / 2
+	window := now.Sub(w.since) / 2 // The windows grow with the time that has passed.
 	if copying {
 		window = min(window, trafficWindow)
 	}
@@ -49,7 +49,7 @@ func (w *writeMeter) addReading(log state.LogReading, copying bool) {
 			w.writeRate = min(w.writeRate, w.last.BytesPerSecond)
 		}
 		w.last = rate
-		if copying && !w.duringCopy {
+		if copying && !w.duringCopy { // The next window takes the higher rate, and must not revive an old burst.
 			w.last = state.KnownRate(w.writeRate)
 		}
 	}

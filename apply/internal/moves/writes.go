@@ -136,7 +136,7 @@ func (g *writeGuard) heldValue(topic string) string {
 // topic is in progress, it keeps any existing hold, including one from an earlier run.
 func (g *writeGuard) temporary(wanted temporary.Wanted, q *queue) {
 	moves := q.all()
-	if len(g.job.MinISRHolds) == 0 {
+	if len(g.job.MinISRHolds) == 0 { // Then only moves in flight matter, and those are all in the front.
 		moves = slices.Values(q.front)
 	}
 	for m := range moves {
@@ -145,7 +145,7 @@ func (g *writeGuard) temporary(wanted temporary.Wanted, q *queue) {
 		switch {
 		case m.inFlight(g.session.View):
 			wanted.Keep(key)
-		case m.Status != step.Pending, g.session.Stopping, m.Blocked():
+		case m.Status != step.Pending, g.session.Stopping, m.Blocked(): // The move is not about to start.
 		case m.Postponed && g.gate(m) == nil: // The move waits for something else, possibly for a long time.
 		case (held || g.holding[m.Topic]) && g.needsMinISRHold(m):
 			wanted[key] = temporary.Want{Value: g.heldValue(m.Topic), Brokers: state.Union(wanted[key].Brokers, m.sources...)}

@@ -75,7 +75,8 @@ func (p *Poller) Next(now, changed time.Time) time.Duration {
 	if p.foresee != nil && quiet > 0 {
 		// A real run notices a change half a wait late on average, so the rehearsal adds the same delay.
 		if next := p.foresee(); next > 0 {
-			wait = max(wait, min(next+LongestWait/2, max(p.skip, quiet), p.idleWait))
+			longestJump := min(max(p.skip, quiet), p.idleWait)
+			wait = max(wait, min(next+LongestWait/2, longestJump))
 		}
 	}
 
@@ -92,22 +93,22 @@ func (p *Poller) Hurry(wait time.Duration, wroteSettings bool, untilElections ti
 		return wait
 	}
 	needed := cmp.Or(untilElections, wait)
-	p.confirmsSettings = wroteSettings && !p.confirmsSettings && p.Interval > 2*LongestWait
+	hasLongRounds := p.Interval > 2*LongestWait
+	// An added round never adds another one.
+	p.confirmsSettings = wroteSettings && hasLongRounds && !p.confirmsSettings
 	if p.confirmsSettings {
 		needed = LongestWait
 	}
 	if needed >= wait {
 		return wait
 	}
-	p.budgetUsedUntil = p.budgetUsedUntil.Add(-p.Interval)
+	p.budgetUsedUntil = p.budgetUsedUntil.Add(-p.Interval) // The early round does not count against the budget.
 	return needed
 }
 
-// Every scales a period or a timeout to the size of the cluster. It returns the given duration, or the
-// time that the given number of rounds takes, whichever is longer.
-func (p *Poller) Every(least time.Duration, rounds int) time.Duration {
-	return max(least, time.Duration(rounds)*p.Interval)
-}
+// Rounds returns how long n rounds take at least. That grows with the size of the cluster, so callers use it as the
+// lower bound of a period or a timeout.
+func (p *Poller) Rounds(n int) time.Duration { return time.Duration(n) * p.Interval }
 
 // CopiesEvery returns the time between two readings of the copies, with the argument as its minimum. A rehearsal reads
 // the copies in every long round. Otherwise brokers that have nearly finished would still look busy.
@@ -115,7 +116,7 @@ func (p *Poller) CopiesEvery(least time.Duration) time.Duration {
 	if p.foresee != nil {
 		return max(least, p.Interval/2)
 	}
-	return p.Every(least, 2)
+	return max(least, p.Rounds(2))
 }
 
 // Latest returns the later of two times.

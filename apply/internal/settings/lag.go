@@ -16,7 +16,8 @@ import (
 // KRaft, a broker applies the metadata log in order, so it has that value before it learns of any later request.
 func (s *Settings) IsAccepted(key temporary.Key, value string, brokers ...state.BrokerID) bool {
 	v := s.inUse[key]
-	if v == nil || v.Value != value || v.latest != value || v.blocker != nil || v.lost {
+	isLatestWrite := v != nil && v.Value == value && v.latest == value
+	if !isLatestWrite || v.blocker != nil || v.lost {
 		return false
 	}
 	return s.session.View.At.Sub(v.latestAt) >= session.LateAfter && s.isLate(v, s.session.View.Live(brokers))
@@ -25,7 +26,12 @@ func (s *Settings) IsAccepted(key temporary.Key, value string, brokers ...state.
 // isLate reports whether the given brokers, which have not confirmed a value, may only be behind.
 func (s *Settings) isLate(v *wantedValue, unconfirmed []state.BrokerID) bool {
 	allAnswer := state.CountWithout(unconfirmed, v.reading.Brokers) == 0
-	return allAnswer && s.session.Clock.Now().Sub(v.latestAt) < s.session.Poll.Every(state.LagTimeout, 8)
+	return allAnswer && s.isLatestRecent(v)
+}
+
+// isLatestRecent reports whether Kafka has accepted the latest value so recently that brokers may not show it yet.
+func (s *Settings) isLatestRecent(v *wantedValue) bool {
+	return s.session.Clock.Now().Sub(v.latestAt) < max(state.LagTimeout, s.session.Poll.Rounds(8))
 }
 
 // lagBlocker returns the blocker for a value that is late.
@@ -49,7 +55,8 @@ func (s *Settings) noteLatest(key temporary.Key, v *wantedValue) {
 // one of these brokers has shown ballast's value, and cannot be showing ballast's own restore late. Without proof, the
 // value is written again, and nobody is blamed.
 func (s *Settings) doubtRemoval(v *wantedValue, record *temporary.Setting) {
-	if !v.attempt.Confirmed || record == nil || !v.reading.Known || !state.SameOverride(v.reading.Own, record.Prior) {
+	showsPrior := record != nil && v.reading.Known && state.SameOverride(v.reading.Own, record.Prior)
+	if !v.attempt.Confirmed || !showsPrior {
 		return
 	}
 	now := s.session.Clock.Now()
@@ -66,7 +73,7 @@ func (s *Settings) decide(
 	key temporary.Key, v *wantedValue, record *temporary.Setting,
 ) (temporary.Action, temporary.Setting) {
 	isOwnThrottle := record != nil && !record.IsMinISR() && !record.Restored && !v.lost
-	lastIsLate := s.isLate(v, nil) && s.session.View.At.Sub(v.latestAt) >= session.LateAfter
+	lastIsLate := s.isLatestRecent(v) && s.session.View.At.Sub(v.latestAt) >= session.LateAfter
 	if v.reading.IsDisputed() && isOwnThrottle && lastIsLate && v.latest != v.Value {
 		assumed := temporary.Observed{Known: true, Own: record.Latest()}
 		if action, next := temporary.Set(key, record, v.Value, assumed, v.attempt); action == temporary.Write {
@@ -102,7 +109,8 @@ func (s *Settings) recordFor(key temporary.Key, shown *string) *temporary.Settin
 // yet. Its record stays until they have, so that a later run recognizes the value. The restore only waits briefly,
 // which makes the value visible for long enough to be read.
 func (s *Settings) awaitsOwnValue(record temporary.Setting, seen session.Reading) bool {
-	if seen.Known && (seen.Deleted || !state.SameOverride(seen.Own, record.Prior)) {
+	showsPrior := !seen.Deleted && state.SameOverride(seen.Own, record.Prior)
+	if seen.Known && !showsPrior {
 		delete(s.unshown, record.Key)
 	}
 	waited := s.session.Clock.Now().Sub(s.unshown[record.Key])

@@ -179,6 +179,7 @@ func (s *Settings) release(records []temporary.Setting) error {
 				Throttles: []event.ThrottleChange{change},
 			})
 		case temporary.Wait, temporary.InPlace, temporary.Write, temporary.PutBack, temporary.Correct:
+			// Wait leaves the setting for the next call. The other actions never come from releaseAction.
 		}
 	}
 	s.ReportRestored(restored)

@@ -175,12 +175,13 @@ func (s *Settings) Gate(name string, key temporary.Key, brokers ...state.BrokerI
 	switch {
 	case v.blocker != nil, len(late) == 0:
 		return v.blocker
-	case s.isLate(v, late) && waited > s.session.Poll.Every(session.LateAfter, 2):
+	case s.isLate(v, late) && waited > max(session.LateAfter, s.session.Poll.Rounds(2)):
 		return lagBlocker(key, v, late)
-	case waited <= s.session.Poll.Every(session.MetadataGracePeriod, 2):
+	case waited <= max(session.MetadataGracePeriod, s.session.Poll.Rounds(2)):
 		return nil
 	}
-	if !v.accepted.IsZero() && v.missing.Sub(v.accepted) > s.session.Poll.Every(droppedAfter, 8) {
+	isDropped := !v.accepted.IsZero() && v.missing.Sub(v.accepted) > s.dropPatience()
+	if isDropped {
 		return event.ClusterBlocker(name, event.NoBroker, "",
 			"the cluster accepted %s, but does not show it, and may have dropped it. No copy starts without it", key).
 			With(plans.HostedAdvice).LastingIf(true)
@@ -188,6 +189,9 @@ func (s *Settings) Gate(name string, key temporary.Key, brokers ...state.BrokerI
 	return event.ClusterBlocker(name, late[0], "Check the logs of the brokers.",
 		"%s is not in effect yet. No copy starts without it", key)
 }
+
+// dropPatience is droppedAfter, scaled to the size of the cluster.
+func (s *Settings) dropPatience() time.Duration { return max(droppedAfter, s.session.Poll.Rounds(8)) }
 
 // Prior returns the override that a config would have without ballast's temporary value. The argument own
 // is the override that the cluster shows, or nil.
@@ -206,7 +210,7 @@ func (s *Settings) Confirm() error {
 			v.shownBy = nil
 		}
 	}
-	_, err := s.compare(false)
+	_, err := s.compare(onlyUnconfirmed)
 	return err
 }
 
@@ -215,7 +219,7 @@ func (s *Settings) Confirm() error {
 func (s *Settings) Reconcile(wanted temporary.Wanted) error {
 	now := s.session.View.At
 	s.track(wanted)
-	verify := now.Sub(s.verified) >= s.session.Poll.Every(verifyEvery, 8)
+	verify := now.Sub(s.verified) >= max(verifyEvery, s.session.Poll.Rounds(8))
 	if verify {
 		s.verified = now
 	}
@@ -240,7 +244,7 @@ func (s *Settings) PrepareToStop(wanted temporary.Wanted) error {
 	const tries, pause = 4, 200 * time.Millisecond
 	s.track(wanted)
 	for range tries {
-		decisions, err := s.compare(true)
+		decisions, err := s.compare(alsoConfirmed)
 		if err != nil || len(decisions)+len(s.LostThrottles()) == 0 {
 			return err
 		}
@@ -258,7 +262,7 @@ func (s *Settings) Establish(wanted temporary.Wanted) error {
 	began := s.session.Clock.Now()
 	var lag session.LagReporter
 	for wait := session.ShortestWait; ; wait = min(2*wait, session.LongestWait) {
-		decisions, err := s.compare(false)
+		decisions, err := s.compare(onlyUnconfirmed)
 		if err != nil {
 			return err
 		}
@@ -328,9 +332,15 @@ type decision struct {
 	shown  session.Reading
 }
 
-// compare reads the values that are not confirmed yet, and returns a decision for each one that needs a
-// write. If verify is true, it also reads each confirmed value again from one broker.
-func (s *Settings) compare(verify bool) ([]decision, error) {
+// These are the values for the argument verify of compare.
+const (
+	onlyUnconfirmed = false
+	alsoConfirmed   = true
+)
+
+// brokersToAsk returns the brokers from which compare reads each value. It also notes that the value of a recreated
+// topic is not lost.
+func (s *Settings) brokersToAsk(verify bool) map[temporary.Key][]state.BrokerID {
 	ask := map[temporary.Key][]state.BrokerID{}
 	for key, v := range s.inUse {
 		live := s.session.View.Live(v.Brokers)
@@ -339,12 +349,20 @@ func (s *Settings) compare(verify bool) ([]decision, error) {
 		case s.isRecreated(key):
 			v.lost = false // The topic was created again, and none of ballast's copies runs in the new one.
 		case v.yielded, len(live) == 0, s.session.Clock.Now().Before(v.refusedUntil):
+			// It cannot be written or confirmed now, so it is not read.
 		case len(unconfirmed) > 0:
 			ask[key] = live
 		case verify:
 			ask[key] = live[:1]
 		}
 	}
+	return ask
+}
+
+// compare reads the values that are not confirmed yet, and returns a decision for each one that needs a
+// write. If verify is true, it also reads each confirmed value again from one broker.
+func (s *Settings) compare(verify bool) ([]decision, error) {
+	ask := s.brokersToAsk(verify)
 	keys := slices.SortedFunc(maps.Keys(ask), temporary.Key.Compare)
 	shown, err := s.session.ReadConfigs(keys, ask)
 	if err != nil {
@@ -381,7 +399,7 @@ func (s *Settings) compare(verify bool) ([]decision, error) {
 			}
 		case action != temporary.Wait:
 			v.shownBy = nil
-			v.lost = v.lost || action != temporary.Write
+			v.lost = v.lost || action != temporary.Write // Any other action answers somebody else's change.
 			decisions = append(decisions, decision{key: key, action: action, next: next, shown: shown[key]})
 		}
 	}
@@ -437,7 +455,7 @@ func (s *Settings) write(values []temporary.Setting) error {
 		v.resendAt = s.Written.Add(ResendAfter(errs[i]))
 		if errs[i] == nil && !v.lost {
 			s.noteLatest(value.Key, v)
-			v.noteAccepted(value.Key, s.Written, s.session.Poll.Every(droppedAfter, 8))
+			v.noteAccepted(value.Key, s.Written, s.dropPatience())
 		}
 		// Copies are running without this throttle. Retry soon, because it can be removed again before it
 		// becomes visible.
