@@ -81,7 +81,7 @@ func (w *lagWatch) note(t *step.Task, answers *step.Answers) {
 }
 
 // isUndone reports whether a broker that has shown the write no longer does.
-func (s *sightings) isUndone() bool { return state.CountWithout(s.behind, s.shownBy) < len(s.behind) }
+func (s *sightings) isUndone() bool { return state.Overlap(s.behind, s.shownBy) }
 
 // isOverdue reports whether a wait that began at the given time has gone without progress for too long.
 func (w *lagWatch) isOverdue(since time.Time) bool {
@@ -155,7 +155,7 @@ func (w *lagWatch) gate(t *step.Task) *event.Blocker {
 	if len(w.behind) == 0 || !isPlacer || t.IsUrgent() {
 		return nil
 	}
-	if receivers := kind.Receivers(t); state.CountWithout(receivers, w.behind) < len(receivers) {
+	if state.Overlap(kind.Receivers(t), w.behind) {
 		return w.blocker
 	}
 	return nil

@@ -104,7 +104,8 @@ func (l *loader) checkReferences(references []hcl.Traversal, topic string) bool 
 		if missing != nil {
 			// Searching for a similar name to suggest takes work, which counts against the budget.
 			candidates := len(l.variables) + len(l.locals)
-			costPerCandidate := budget.ExpressionCost + len(name)*len(name)/16
+			letterPairs := len(name) * len(name)
+			costPerCandidate := budget.ExpressionCost + letterPairs/budget.LetterPairsPerUnit
 			_ = l.budget.Spend(candidates * costPerCandidate)
 		}
 		if missing != nil && !l.isIncomplete {
@@ -211,7 +212,7 @@ func (l *loader) fileFunction(folder string, access secretAccess) function.Funct
 			if err != nil && access == allSecrets && l.options.Offline && l.options.Commit != nil {
 				return cty.UnknownVal(cty.String), nil // The file can still exist on the machine that connects.
 			}
-			if err = cmp.Or(err, l.budget.Spend(len(src)/2)); err != nil {
+			if err = cmp.Or(err, l.budget.Spend(len(src)/budget.FileBytesPerUnit)); err != nil {
 				return cty.NilVal, err
 			}
 			if access != allSecrets && credentialText.Match(src) {

@@ -1,7 +1,6 @@
 package config
 
 import (
-	"cmp"
 	"maps"
 	"slices"
 	"strings"
@@ -69,9 +68,13 @@ func (l *loader) evaluateLocal(current *local, path []string) {
 	path = append(path, "local."+current.name)
 	needs := map[string]cty.Value{}
 	for _, t := range current.attr.Expr.Variables() {
-		// A bare reference to "local" means all locals. It includes the current one, and is
-		// therefore a cycle.
-		other := l.locals[cmp.Or(hclfile.ReferencedName(t), current.name)]
+		name := hclfile.ReferencedName(t)
+		if name == "" {
+			// A bare reference to "local" means all locals. It includes the current one, and is
+			// therefore a cycle.
+			name = current.name
+		}
+		other := l.locals[name]
 		if t.RootName() != "local" || other == nil {
 			continue
 		}

@@ -333,14 +333,14 @@ func quotaEntityOf(selectors map[string]string) (_ state.QuotaEntity, invalid st
 					`To select clients in another way, set client_id, ip, or principal = "*"`)
 			}
 		}
-		_, notAnAddress := netip.ParseAddr(name)
+		_, addressErr := netip.ParseAddr(name)
 		isWholeName := name != "" && name == strings.TrimSpace(name) && !strings.HasSuffix(name, state.Wildcard)
 		switch {
 		case attribute == state.QuotaIP && len(selectors) > 1:
 			return nil, attribute, errors.New("a quota for an address cannot have a principal or a client_id. Write two blocks")
 		case name == state.Wildcard:
 			entity[attribute] = nil
-		case attribute == state.QuotaIP && notAnAddress != nil:
+		case attribute == state.QuotaIP && addressErr != nil:
 			return nil, attribute, errors.New(`use one IP address, or "*" for each address`)
 		case name == "<default>":
 			return nil, attribute, errors.New("this value would match only a client with exactly that name. " +

@@ -89,13 +89,16 @@ func (d overfilledDir) describe() string {
 func causesThatCanWait(c *clusterModel, m *move) []plans.Address {
 	p, a := &m.topic.live.Partitions[m.assignment.Partition], m.assignment
 	removed := state.Without(a.StartsFrom(), a.After)
-	replaced := state.Without(removed, c.online(p, removed))
-	onlyRepairs := len(m.To) <= len(replaced)
-	isOtherEmergency := len(replaced) == 0 && m.Urgency().IsEmergency()
+	removedOnline := c.online(p, removed)
+	removedOffline := state.Without(removed, removedOnline)
+	// Each offline replica that the move removes makes one of its copies a repair.
+	copies := len(m.To)
+	onlyRepairs := copies <= len(removedOffline)
+	isOtherEmergency := len(removedOffline) == 0 && m.Urgency().IsEmergency()
 	if m.Space() == 0 || onlyRepairs || isOtherEmergency {
 		return nil
 	}
-	repairs := lists.Map(replaced, plans.BrokerAddress)
+	repairs := lists.Map(removedOffline, plans.BrokerAddress)
 	return slices.DeleteFunc(a.ChargedTo(m.topic.name), func(cause plans.Address) bool {
 		return slices.Contains(repairs, cause)
 	})

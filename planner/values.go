@@ -18,18 +18,20 @@ import (
 // planValues compares the blocks of plain values with the snapshot, within p.Scope, and sets p.Values. p.Changes
 // must be complete, because it decides which topics inherit a default.
 func planValues(d *config.Desired, s *state.Snapshot, p *plans.Plan, o Options, r *diagnostics) {
-	// checked says for each kind of block whether its values can be planned.
-	checked := map[string]bool{}
+	// Both maps are by kind of block.
+	wasChecked, canPlan := map[string]bool{}, map[string]bool{}
 	for i := range d.Values {
 		b := &d.Values[i]
 		if !p.Scope.Has(plans.EntityAddress(b.Entity)) {
 			continue
 		}
 		// One error per kind is usually enough. A merge needs one per block, to know which changes stay pending.
-		if _, isChecked := checked[b.Block]; !isChecked || p.Scope.ByKeys {
-			checked[b.Block] = checkValuesOffered(b, s.Values[b.Block], r)
+		isMerge := p.Scope.ByKeys
+		if !wasChecked[b.Block] || isMerge {
+			canPlan[b.Block] = checkValuesOffered(b, s.Values[b.Block], r)
+			wasChecked[b.Block] = true
 		}
-		if checked[b.Block] {
+		if canPlan[b.Block] {
 			addValueChange(p, s, b, "")
 		}
 	}

@@ -393,6 +393,11 @@ func CountWithout(list, other []BrokerID) (n int) {
 	return n
 }
 
+// Overlap reports whether two lists have a broker in common.
+func Overlap(a, b []BrokerID) bool {
+	return slices.ContainsFunc(a, func(id BrokerID) bool { return slices.Contains(b, id) })
+}
+
 // Union appends the brokers that a list does not have yet.
 func Union(list []BrokerID, more ...BrokerID) []BrokerID {
 	return append(list, Without(more, list)...)

@@ -220,7 +220,7 @@ func (s *Snapshot) MeasureTraffic(earlier *Snapshot, samples *Samples) {
 
 // MeasureGrowth sets approximate write rates from how much the partitions have grown since an earlier snapshot. period
 // is the time between the snapshots. It needs no offsets, but underestimates a rate if retention deleted data
-// meanwhile.
+// meanwhile. If a log has shrunk, its rate is unknown.
 func (s *Snapshot) MeasureGrowth(earlier *Snapshot, period time.Duration) {
 	for tp, p := range s.Partitions {
 		if was := earlier.Partition(tp); was != nil && was.Size.Known && p.Size.Known {
@@ -246,9 +246,7 @@ func (s *Snapshot) BrokersLowOnSpace() (ids []BrokerID) {
 	return ids
 }
 
-func (p *Partition) isOnAny(brokers []BrokerID) bool {
-	return CountWithout(p.Replicas, brokers) < len(p.Replicas)
-}
+func (p *Partition) isOnAny(brokers []BrokerID) bool { return Overlap(p.Replicas, brokers) }
 
 // CopyTraffic copies the offsets, the groups and the rates from another snapshot of the same cluster.
 func (s *Snapshot) CopyTraffic(from *Snapshot) {

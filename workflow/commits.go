@@ -101,9 +101,9 @@ func (ws *workspace) cursorIn(ctx context.Context, recorded *journal.State) jour
 	if name != "" || len(cursors) == 0 {
 		return c
 	}
-	checkout, notInGit := git.Open(ctx, ws.Options.Dir)
-	if notInGit != nil {
-		return c
+	checkout, err := git.Open(ctx, ws.Options.Dir)
+	if err != nil {
+		return c // The configuration is not in git.
 	}
 	defer checkout.Close()
 	// A directory has one block per Kafka cluster. So if the directory has a cursor under another label, the

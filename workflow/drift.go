@@ -28,7 +28,7 @@ func Drift(ctx context.Context, o Options) (r *drift.Report, compared bool) {
 		}
 		attributeErrors(ctx, seen, d, p)
 	}
-	unfinished, runs := ws.unfinishedPlan(ctx, seen.snapshot)
+	unfinished, isRunning := ws.unfinishedPlan(ctx, seen.snapshot)
 	r = drift.Make(ws.Options.Tool, p, seen.snapshot, declared)
 	if seen.snapshot == nil {
 		return r, false
@@ -45,7 +45,7 @@ func Drift(ctx context.Context, o Options) (r *drift.Report, compared bool) {
 	r.AddOpenChanges(open, time.Now())
 	r.AddOwners(declared, seen.snapshot, ws.Options.Targets)
 	r.SuggestRepairs(declared)
-	if runs {
+	if isRunning {
 		r.MarkInProgress(unfinished)
 	} else if unfinished != nil && canResume(declared, unfinished, seen.snapshot) {
 		r.SuggestResume(unfinished)
@@ -63,13 +63,14 @@ func openChanges(ctx context.Context, ws *workspace, seen observation, scope pla
 	} else if ws.Journal != nil && !snap.IsUnread(state.PartJournal) {
 		cursor = ws.cursorIn(ctx, ws.Journal.LastRead())
 	}
-	open, err := ws.assessOpenChanges(ctx, cursor, seen)
-	if err != nil {
+	open, gitErr := ws.assessOpenChanges(ctx, cursor, seen)
+	if gitErr != nil {
 		open = merge.AsRecorded(cursor, snap)
 	}
-	return slices.DeleteFunc(open, func(change merge.Open) bool {
+	isOutOfScope := func(change merge.Open) bool {
 		// The address of a change has no team, but the scope can have the same address within a team.
 		isSameInTeam := func(a plans.Address) bool { return strings.HasSuffix(string(a), "."+string(change.Address)) }
 		return !scope.Has(change.Address) && !slices.ContainsFunc(scope.Addresses, isSameInTeam)
-	}), err
+	}
+	return slices.DeleteFunc(open, isOutOfScope), gitErr
 }

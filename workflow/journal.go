@@ -198,7 +198,7 @@ func (ws *workspace) downJournalBrokers(ctx context.Context) (down []state.Broke
 
 // unfinishedPlan returns the plan of an apply that has not finished, or nil, and reports whether that apply is
 // still running. If the journal or its lock cannot be read, it adds that to snap.Unread and returns nil.
-func (ws *workspace) unfinishedPlan(ctx context.Context, snap *state.Snapshot) (p *plans.Plan, runs bool) {
+func (ws *workspace) unfinishedPlan(ctx context.Context, snap *state.Snapshot) (p *plans.Plan, isRunning bool) {
 	if ws.Journal == nil || snap == nil || snap.IsUnread(state.PartJournal) {
 		return nil, false
 	}

@@ -67,8 +67,8 @@ func (ws *workspace) assessOpenChanges(
 	if len(cursor.Open) == 0 && ws.checkoutApartFrom(ctx, cursor.Commit) == nil {
 		return nil, nil
 	}
-	checkout, notInGit := git.Open(ctx, ws.Options.Dir)
-	if notInGit != nil {
+	checkout, openErr := git.Open(ctx, ws.Options.Dir)
+	if openErr != nil {
 		return nil, errors.New("the configuration is not in a git repository")
 	}
 	defer checkout.Close()
@@ -113,8 +113,8 @@ func (ws *workspace) checkoutApartFrom(ctx context.Context, applied string) *git
 	if applied == "" {
 		return nil
 	}
-	checkout, notInGit := git.Open(ctx, ws.Options.Dir)
-	if notInGit != nil || checkout.Head == applied {
+	checkout, openErr := git.Open(ctx, ws.Options.Dir)
+	if openErr != nil || checkout.Head == applied {
 		return nil
 	}
 	return checkout

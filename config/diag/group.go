@@ -7,8 +7,11 @@ import (
 	"ballast/internal/lists"
 )
 
-// minTopicsInGroup is how many topics Group needs to form a group. Two are enough if one source line affects both.
+// minTopicsInGroup is how many topics Group needs to form a group.
 const minTopicsInGroup = 3
+
+// minTopicsOfOneLine replaces minTopicsInGroup if one source line affects all of the topics.
+const minTopicsOfOneLine = 2
 
 // maxDifferentErrors is how many different errors with the same code are shown separately. More are grouped.
 const maxDifferentErrors = 10
@@ -28,65 +31,87 @@ type Similar struct {
 func Group(all []Diagnostic) (groups []Similar) {
 	keyOf := groupKeys(all)
 	for _, alike := range lists.GroupBy(all, keyOf) {
-		first := alike[0]
-		rest := lists.Filter(alike, func(d Diagnostic) bool { return d.Topic != first.Topic })
-		others := lists.SortedUnique(lists.Map(rest, func(d Diagnostic) string { return d.Topic }))
-		sharesLine := len(others) > 0 && keyOf(first).line != Source{}
-		isGroup := 1+len(others) >= minTopicsInGroup || sharesLine
-		for _, d := range alike {
-			if !isGroup || d.Topic == first.Topic {
-				groups = append(groups, Similar{Diagnostic: d})
-			}
-		}
-		if isGroup {
-			last := &groups[len(groups)-1]
-			last.Others = others
-			if textsDiffer := len(lists.GroupBy(alike, exactKey)) > 1; textsDiffer {
-				last.Plural = keyOf(first).plural
-			}
-		}
+		groups = append(groups, joinAlike(alike, keyOf(alike[0]))...)
 	}
 	return groups
 }
 
-// groupKey has what the members of a group have in common.
-type groupKey struct {
-	severity                       Severity
-	codes, summary, detail, plural string
-	line                           Source
+// joinAlike joins diagnostics that have the same key. It leaves them separate if they are about too few topics.
+func joinAlike(alike []Diagnostic, key groupKey) []Similar {
+	firstTopic := alike[0].Topic
+	topics := lists.SortedUnique(lists.Map(alike, func(d Diagnostic) string { return d.Topic }))
+	if len(topics) < key.minTopics() {
+		return lists.Map(alike, ungrouped)
+	}
+	// All diagnostics of the first topic are shown. The last of them also represents the other topics.
+	shown := lists.Filter(alike, func(d Diagnostic) bool { return d.Topic == firstTopic })
+	last := len(shown) - 1
+	group := Similar{
+		Diagnostic: shown[last],
+		Others:     lists.Filter(topics, func(topic string) bool { return topic != firstTopic }),
+	}
+	if countWordings(alike) > 1 {
+		group.Plural = key.plural
+	}
+	return append(lists.Map(shown[:last], ungrouped), group)
 }
 
-// groupKeys returns a function that gives the key of each of the diagnostics.
-func groupKeys(all []Diagnostic) func(Diagnostic) groupKey {
-	texts := map[groupKey]map[groupKey]bool{}
-	members := map[groupKey]int{}
-	for _, d := range all {
-		key := looseKey(d)
-		if texts[key] == nil {
-			texts[key] = map[groupKey]bool{}
-		}
-		texts[key][exactKey(d)] = true
-		members[key]++
-	}
-	return func(d Diagnostic) groupKey {
-		key := looseKey(d)
-		isOneOfFewErrors := d.Severity == SeverityError && len(texts[key]) <= maxDifferentErrors
-		if members[key] == 1 || isOneOfFewErrors {
-			return exactKey(d)
-		}
-		return key
-	}
+func ungrouped(d Diagnostic) Similar { return Similar{Diagnostic: d} }
+
+// wording is what a diagnostic says, without the name of its topic.
+type wording struct {
+	severity               Severity
+	codes, summary, detail string
 }
 
-func exactKey(d Diagnostic) groupKey {
+func wordingOf(d Diagnostic) wording {
 	name := strconv.Quote(d.Topic)
-	return groupKey{
+	return wording{
 		severity: d.Severity,
 		codes:    strings.Join(d.Codes(), " "),
 		summary:  strings.ReplaceAll(d.Summary, name, `""`),
 		detail:   strings.ReplaceAll(d.FullDetail(), name, `""`),
 	}
 }
+
+// countWordings returns how many different wordings the diagnostics have.
+func countWordings(list []Diagnostic) int { return len(lists.Set(lists.Map(list, wordingOf))) }
+
+// groupKey has what the members of a group have in common.
+type groupKey struct {
+	// wording has "" for the parts that can differ between the members.
+	wording
+	plural string
+	// line is set if one source line causes all members.
+	line Source
+}
+
+// minTopics returns how many topics are needed to form a group with this key.
+func (k groupKey) minTopics() int {
+	if k.line != (Source{}) {
+		return minTopicsOfOneLine
+	}
+	return minTopicsInGroup
+}
+
+// groupKeys returns a function that gives the key of each of the diagnostics.
+func groupKeys(all []Diagnostic) func(Diagnostic) groupKey {
+	joinsLoosely := map[groupKey]bool{}
+	for _, alike := range lists.GroupBy(all, looseKey) {
+		key := looseKey(alike[0])
+		areFewErrors := key.severity == SeverityError && countWordings(alike) <= maxDifferentErrors
+		joinsLoosely[key] = len(alike) > 1 && !areFewErrors
+	}
+	return func(d Diagnostic) groupKey {
+		if key := looseKey(d); joinsLoosely[key] {
+			return key
+		}
+		return exactKey(d)
+	}
+}
+
+// exactKey joins only diagnostics with the same wording.
+func exactKey(d Diagnostic) groupKey { return groupKey{wording: wordingOf(d)} }
 
 // looseKey is like exactKey, without the parts that can differ within a group.
 func looseKey(d Diagnostic) groupKey {

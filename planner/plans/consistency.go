@@ -95,7 +95,7 @@ func (a *Assignment) isPartWay(list []state.BrokerID) bool {
 	hasNoRepeats := len(slices.Compact(slices.Sorted(slices.Values(list)))) == len(list)
 	keepsFactor := hasNoRepeats && len(list) == len(a.Before)
 	addsOnlyPlanned := state.CountWithout(added, a.After) == 0
-	dropsOnlyPlanned := state.CountWithout(dropped, a.After) == len(dropped)
+	dropsOnlyPlanned := !state.Overlap(dropped, a.After)
 	hasSomeCopies := len(added) > 0 && len(added) < a.Copies()
 	return keepsFactor && addsOnlyPlanned && dropsOnlyPlanned && hasSomeCopies
 }

@@ -42,7 +42,7 @@ func (m RunningMove) ReplacementBy(after []state.BrokerID) Replacement {
 	added := state.Without(m.Adding, m.Removing)
 	kept := lists.Filter(added, func(id state.BrokerID) bool { return slices.Contains(after, id) })
 	// The new list keeps the result of the move if it has all that the move adds, and nothing that the move removes.
-	keepsResult := len(kept) == len(added) && state.CountWithout(m.Removing, after) == len(m.Removing)
+	keepsResult := len(kept) == len(added) && !state.Overlap(m.Removing, after)
 	stillCopying := state.CountWithout(kept, m.ISR)
 	// A cancel must not discard a finished copy that the new list needs.
 	canCancel := len(m.Inherited) == 0 && stillCopying == len(kept)

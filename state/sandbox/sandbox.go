@@ -143,8 +143,8 @@ func Start(o Options) (*Sandbox, error) {
 // closes the port again.
 func (s *Sandbox) listen(first string) error {
 	host, text, err := net.SplitHostPort(first)
-	port, notNumber := strconv.Atoi(text)
-	if err != nil || notNumber != nil {
+	port, portErr := strconv.Atoi(text)
+	if err != nil || portErr != nil {
 		return fmt.Errorf("sandbox: %q is not host:port", first)
 	}
 	for i, b := range s.cluster.brokers {

@@ -55,6 +55,7 @@ func (im *importer) principalDeclarations(d *config.Desired) (all []declaration)
 		}
 		switch {
 		case !im.selectsAccess(p.Folder):
+			found.fit = unknownFit
 		case hasACLs(s) && lists.All(p.ACLs, func(acl state.ACL) bool { return isLive[acl] }):
 			found.fit = fits
 		case hasACLs(s) || (hasNoAuthorizer && !im.options.Update):
@@ -89,7 +90,7 @@ func (im *importer) principalBlocks() (added []newBlock) {
 		}
 		line := fmt.Sprintf("%s: %s", acl.Principal, acl)
 		switch {
-		case !im.selectsAccess(folder.Team):
+		case !im.selectsAccess(folder.Team): // The options do not ask for this ACL.
 		case im.options.Update && !im.managedBefore[g]: // An update adopts no further principals.
 		case !config.CanDeclare(acl):
 			inexpressible = append(inexpressible, line)

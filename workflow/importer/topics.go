@@ -75,6 +75,7 @@ func (im *importer) topicDeclarations(d *config.Desired) (all []declaration) {
 		_, isUnread := s.FindUnread(state.PartTopic, t.Name)
 		switch {
 		case !im.selects(t.Name):
+			found.fit = unknownFit
 		case s.Topic(t.Name) != nil:
 			found.fit = fits
 		case !im.options.Update && !isUnread && !s.IsUnread(state.PartTopicList):

@@ -61,6 +61,7 @@ func (im *importer) valueDeclarations(d *config.Desired) (all []declaration) {
 		isNotOffered := set != nil && set.NotOffered
 		switch {
 		case !im.selectsValues():
+			found.fit = unknownFit
 		case set.IsKnown() && len(im.valueEdits(b)) == 0:
 			found.fit = fits
 		case set.IsKnown():
@@ -152,11 +153,12 @@ func writeValues(body *hclwrite.Body, e state.Entity, values map[string]string) 
 
 // valueLiteral returns a plain value as a person would write it. See configLiteral.
 func valueLiteral(key *state.ValueKey, value string) cty.Value {
-	n, notWhole := strconv.ParseInt(value, 10, 64)
+	n, err := strconv.ParseInt(value, 10, 64)
+	isFiniteAndPositive := err == nil && n > 0 && n < math.MaxInt64
 	switch {
 	case key.Topic != "":
 		return configLiteral(key.Topic, value)
-	case key.Unit == state.BytesPerSecond && notWhole == nil && n > 0 && n < math.MaxInt64:
+	case key.Unit == state.BytesPerSecond && isFiniteAndPositive:
 		return cty.StringVal(units.FormatBytes(n, math.MaxInt64) + "/s")
 	case key.Unit == state.Milliseconds:
 		return configLiteral(state.RetentionMs, value)

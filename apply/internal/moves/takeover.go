@@ -207,7 +207,7 @@ func (m *move) newReceivers() []state.BrokerID {
 
 // hasCopyThatStays reports whether m is a move of an earlier run, and the plan keeps one of its new replicas.
 func (m *move) hasCopyThatStays() bool {
-	return m.later != nil && state.CountWithout(m.receivers, m.later.Move.After) < len(m.receivers)
+	return m.later != nil && state.Overlap(m.receivers, m.later.Move.After)
 }
 
 // givesWay reports whether a move of an earlier run is exempt from the limits on concurrent moves. A move that is being

@@ -60,7 +60,7 @@ func (s *Settings) doubtRemoval(v *wantedValue, record *temporary.Setting) {
 		return
 	}
 	now := s.session.Clock.Now()
-	hasWitness := state.CountWithout(v.reading.Brokers, v.witnesses) < len(v.reading.Brokers)
+	hasWitness := state.Overlap(v.reading.Brokers, v.witnesses)
 	if !hasWitness || now.Before(v.restoreShowsBy) {
 		v.attempt.Confirmed = false
 		v.resendAt = now

@@ -37,26 +37,36 @@ func topicOfMinISR(record temporary.Setting) string {
 	return ""
 }
 
+// unwanted returns the journal's settings that the run no longer needs.
+func (s *Settings) unwanted(wanted temporary.Wanted) []temporary.Setting {
+	return lists.Filter(s.session.Recorded.SortedSettings(), func(record temporary.Setting) bool {
+		_, isWanted := wanted[record.Key]
+		return !isWanted && !s.KeepAll
+	})
+}
+
 // Unused returns the journal's settings that are not wanted, and can be restored now. It leaves out the
-// throttles of brokers that are down, and reports each such broker once. A later run removes those
-// throttles after the broker has returned.
+// throttles of brokers that are down. A later run removes those throttles after the broker has returned.
 // If several brokers have stale metadata, a broker that has restarted can still appear to be down.
 func (s *Settings) Unused(wanted temporary.Wanted) []temporary.Setting {
-	return lists.Filter(s.session.Recorded.SortedSettings(), func(record temporary.Setting) bool {
-		if _, needed := wanted[record.Key]; needed || s.KeepAll {
-			return false
+	return lists.Filter(s.unwanted(wanted), s.reachable)
+}
+
+// reportSkippedBrokers reports each broker that keeps an unwanted throttle because it is down, once per run.
+func (s *Settings) reportSkippedBrokers(wanted temporary.Wanted) {
+	for _, record := range s.unwanted(wanted) {
+		id, _ := record.Broker()
+		if s.reachable(record) || s.skipped[id] {
+			continue
 		}
-		if id, _ := record.Broker(); !s.reachable(record) && !s.skipped[id] {
-			s.skipped[id] = true
-			s.session.Emit(event.Event{
-				Kind:    event.Skipped,
-				Brokers: []state.BrokerID{id},
-				Message: fmt.Sprintf("Broker %d is down and keeps its throttle. "+
-					"Once the broker is back, the next run removes the throttle", id),
-			})
-		}
-		return s.reachable(record)
-	})
+		s.skipped[id] = true
+		s.session.Emit(event.Event{
+			Kind:    event.Skipped,
+			Brokers: []state.BrokerID{id},
+			Message: fmt.Sprintf("Broker %d is down and keeps its throttle. "+
+				"Once the broker is back, the next run removes the throttle", id),
+		})
+	}
 }
 
 // reachable reports whether a setting belongs to a topic or to a live broker.
@@ -85,10 +95,12 @@ func (s *Settings) ReleaseAll(wanted temporary.Wanted) error {
 	began := s.session.Clock.Now()
 	var lag session.LagReporter
 	for wait := session.ShortestWait; ; wait = min(2*wait, session.LongestWait) {
+		s.reportSkippedBrokers(wanted)
 		if err := s.release(s.Unused(wanted)); err != nil {
 			return err
 		}
 		s.markReturnedBrokers()
+		s.reportSkippedBrokers(wanted)
 		switch {
 		case len(s.Unused(wanted)) == 0:
 			return nil
@@ -150,6 +162,7 @@ func (s *Settings) release(records []temporary.Setting) error {
 		seen := shown[record.Key]
 		isOfDeletedTopic := record.IsOfDeletedTopic(s.topicOf(record.Key))
 		if isOfDeletedTopic {
+			// The earlier value was the deleted topic's. The new topic must not get it, so a restore only removes.
 			record.Prior = nil
 		}
 		action := s.releaseAction(record, seen)
@@ -211,7 +224,9 @@ func (s *Settings) releaseAction(record temporary.Setting, seen session.Reading)
 	if record.IsMinISR() && record.Prior == nil {
 		inherited = cmp.Or(s.health.InheritedMinISR(record.Of), s.inherited[record.Of])
 	}
-	action := temporary.Release(*s.ours.WithShown(&record, seen.Own), seen.Observed, inherited)
+	// A lagging broker can show a value of this run that the record no longer lists. That value is still ballast's.
+	completeRecord := s.ours.WithShown(&record, seen.Own)
+	action := temporary.Release(*completeRecord, seen.Observed, inherited)
 	if action != temporary.Restore {
 		return action
 	}

@@ -234,6 +234,7 @@ func (s *Settings) Reconcile(wanted temporary.Wanted) error {
 		return nil
 	}
 	s.released = now
+	s.reportSkippedBrokers(wanted)
 	return s.release(s.Unused(wanted))
 }
 

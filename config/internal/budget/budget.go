@@ -23,6 +23,8 @@ const (
 	fractionCost = 200
 	// SuggestionCost is charged per byte of an unknown config key, for finding a similar key.
 	SuggestionCost = 40
+	// LetterPairsPerUnit is how many pairs of letters can be compared for one unit, in the search for a similar name.
+	LetterPairsPerUnit = 16
 	// maxValueCost limits the size of a single value.
 	maxValueCost = 2_000_000
 	// BytesPerUnit is how many bytes of a string cost one unit.
@@ -42,6 +44,8 @@ const (
 	DiagnosticCost = 400
 	// FileCost is charged per call of file(), in addition to the file's size.
 	FileCost = 1000
+	// FileBytesPerUnit is how many bytes that file() reads cost one unit.
+	FileBytesPerUnit = 2
 	// InstanceCost is charged per element of a for_each.
 	InstanceCost = 40
 	// sourceAllowance is added to the budget per byte of source text, so that literal values always fit.

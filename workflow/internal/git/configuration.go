@@ -106,11 +106,12 @@ func (h *History) removedClusters(ctx context.Context, commit, dir string) (conf
 		return nil, err
 	}
 	after, err := h.clusters(ctx, h.Head, dir)
-	return lists.Filter(before, func(block config.Identity) bool {
+	isRemoved := func(block config.Identity) bool {
 		_, hasID := after.WithID(block.ID)
 		isSuccessor := func(later config.Identity) bool { return later.Label == block.Label && later.CouldBe(block) }
 		return !hasID && !slices.ContainsFunc(after, isSuccessor)
-	}), err
+	}
+	return lists.Filter(before, isRemoved), err
 }
 
 // clusters returns the cluster blocks in a directory of a commit. For a directory without a configuration,
@@ -203,8 +204,9 @@ func (h *History) otherChangedDirs(ctx context.Context, commit string) ([]string
 	changed = lists.Filter(changed, func(name string) bool { return path.Ext(name) == ".hcl" })
 	changedDirs := lists.Map(changed, path.Dir)
 	dirs := lists.SortedUnique(append(changedDirs, h.Dir))
-	return lists.Filter(dirs, func(dir string) bool {
+	isOtherTopFolder := func(dir string) bool {
 		isAbove := func(top string) bool { return strings.HasPrefix(dir, path.Join(top, hclfile.TeamsFolder)+"/") }
 		return dir != h.Dir && !slices.ContainsFunc(dirs, isAbove)
-	}), err
+	}
+	return lists.Filter(dirs, isOtherTopFolder), err
 }

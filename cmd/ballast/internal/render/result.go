@@ -313,11 +313,17 @@ func writeNotDone(t *layout.Writer, title string, items []apply.Left, shown map[
 		}
 		t.Wrapped("    - ", line)
 		// Neighbours with the same remedies get them once, below the last of them.
-		if i+1 == n || diag.Text("", items[i+1].Remedies) != diag.Text("", l.Remedies) {
+		if i+1 == n || !haveSameRemedies(l, items[i+1]) {
 			t.Remedies("      ", l.Remedies...)
 		}
 	}
 	t.Folded("    ", len(items)-n, "item")
+}
+
+// haveSameRemedies reports whether the remedies of two items read the same.
+func haveSameRemedies(a, b apply.Left) bool {
+	const noSentences = ""
+	return diag.Text(noSentences, a.Remedies) == diag.Text(noSentences, b.Remedies)
 }
 
 func notDoneWords(t *layout.Writer, l apply.Left) string {
