@@ -3,10 +3,10 @@ package workflow
 import (
 	"context"
 	"slices"
-	"strings"
 	"time"
 
 	"ballast/apply/journal"
+	"ballast/config"
 	"ballast/planner/plans"
 	"ballast/state"
 	"ballast/workflow/merge"
@@ -67,10 +67,16 @@ func openChanges(ctx context.Context, ws *workspace, seen observation, scope pla
 	if gitErr != nil {
 		open = merge.AsRecorded(cursor, snap)
 	}
-	isOutOfScope := func(change merge.Open) bool {
-		// The address of a change has no team, but the scope can have the same address within a team.
-		isSameInTeam := func(a plans.Address) bool { return strings.HasSuffix(string(a), "."+string(change.Address)) }
-		return !scope.Has(change.Address) && !slices.ContainsFunc(scope.Addresses, isSameInTeam)
-	}
+	isOutOfScope := func(change merge.Open) bool { return !hasInAnyTeam(scope, change.Address) }
 	return slices.DeleteFunc(open, isOutOfScope), gitErr
+}
+
+// hasInAnyTeam reports whether a scope has the address of an open change. Such an address names no team, but the
+// scope can have the same principal within a team.
+func hasInAnyTeam(scope plans.Scope, address plans.Address) bool {
+	isSamePrincipal := func(scoped plans.Address) bool {
+		g, isGrantee := scoped.Grantee()
+		return isGrantee && plans.AccessAddress(config.Grantee{Principal: g.Principal}) == address
+	}
+	return scope.Has(address) || slices.ContainsFunc(scope.Addresses, isSamePrincipal)
 }

@@ -25,6 +25,23 @@ func TestAPendingChangeIsNoDrift(t *testing.T) {
 	}
 }
 
+func TestATargetSelectsOnlyItsOwnOpenChanges(t *testing.T) {
+	for _, c := range []struct {
+		target, change plans.Address
+		want           bool
+	}{
+		{"topic.orders", "topic.orders", true},
+		{"topic.dlq.topic.orders", "topic.orders", false},
+		{"team.t.principal.User:app", "principal.User:app", true},
+		{"team.t.principal.User:app", "principal.User:other", false},
+		{"team.t.principal.User:app.topic.orders", "topic.orders", false},
+	} {
+		if got := hasInAnyTeam(plans.Only(c.target), c.change); got != c.want {
+			t.Errorf("change of %s with target %s: got %v, want %v", c.change, c.target, got, c.want)
+		}
+	}
+}
+
 func TestDriftNamesTheTeamThatFailsAPolicyAboutThePlan(t *testing.T) {
 	ws := workspaceOf(t, teamsWithPolicy+"topic \"t1\" { partitions = 9 }\ntopic \"u1\" { partitions = 2 }")
 	useSnapshot(t, ws, snapshotOf("t1", "u1"))
