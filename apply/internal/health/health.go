@@ -10,8 +10,10 @@ import (
 	"ballast/apply/internal/step"
 	"ballast/apply/journal"
 	"ballast/config"
+	"ballast/config/topicconfig"
 	"ballast/internal/lists"
 	"ballast/internal/phrase"
+	"ballast/planner/plans"
 	"ballast/state"
 )
 
@@ -26,8 +28,10 @@ type Health struct {
 	fullView *session.View
 	limits   config.Apply
 	// MinISR has the min ISR of each topic whose configs are readable. It ignores values that ballast has
-	// lowered temporarily.
+	// lowered temporarily. NoteCreated adds the topics that the run creates.
 	MinISR map[string]int
+	// defaultMinISR is what topics inherited before the first write, or 0 if that is unknown.
+	defaultMinISR int
 
 	// This group of fields describes the cluster before the first write.
 	WasDead       map[state.BrokerID]bool
@@ -53,11 +57,13 @@ type Health struct {
 // first write.
 func New(s *session.Session, job *step.Job, before journal.Baseline) *Health {
 	v := job.Initial
+	inherited, _ := state.NewInheritance(v.Snapshot).Inherited(state.MinISRConfig)
 	h := &Health{
 		session:       s,
 		fullView:      &session.View{},
 		limits:        job.Limits,
 		MinISR:        v.MinISRs(),
+		defaultMinISR: topicconfig.IntValue(inherited.Value),
 		WasDead:       lists.Set(before.Dead),
 		WasOffline:    lists.Set(before.Offline),
 		WasUnderMin:   lists.Set(before.UnderMinISR),
@@ -71,6 +77,18 @@ func New(s *session.Session, job *step.Job, before journal.Baseline) *Health {
 	}
 	h.Update(v)
 	return h
+}
+
+// NoteCreated adds the min ISR of the topic that a step has created, so that the gates watch it like any other.
+func (h *Health) NoteCreated(s *plans.Step) {
+	if _, wasRead := h.MinISR[s.Topic]; wasRead {
+		return // The topic existed before this run.
+	}
+	if declared := s.Changed(state.MinISRConfig); declared != nil && declared.After != nil {
+		h.MinISR[s.Topic] = topicconfig.IntValue(*declared.After)
+	} else if h.defaultMinISR > 0 {
+		h.MinISR[s.Topic] = h.defaultMinISR
+	}
 }
 
 // Baseline returns the brokers and partitions that are unhealthy in a view.

@@ -87,6 +87,16 @@ func (k *CreateTopic) Check(t *step.Task) step.Observation {
 	return awaitLeaders(topic, t.Step)
 }
 
+// Ended tells the health gates about the new topics.
+func (k *CreateTopic) Ended(tasks []*step.Task) error {
+	for _, t := range tasks {
+		if t.Status == step.Succeeded {
+			k.health.NoteCreated(t.Step)
+		}
+	}
+	return nil
+}
+
 func (k *CreateTopic) Gate(t *step.Task) *event.Blocker {
 	return k.health.NewPartitionsGate(t.Step.Moves)
 }

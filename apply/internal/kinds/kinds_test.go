@@ -8,6 +8,7 @@ import (
 
 	"ballast/apply/event"
 	. "ballast/apply/internal/fixture"
+	"ballast/apply/internal/health"
 	"ballast/apply/internal/session"
 	"ballast/apply/internal/step"
 	"ballast/apply/journal"
@@ -145,6 +146,40 @@ func TestConfigsThatWereNotReadDecideNothing(t *testing.T) {
 	creation.shown = change.shown
 	Expect(t, "a broker lacks the topic", change.Check(unread).Stage, step.StageUnknown)
 	Expect(t, "a broker lacks the new topic", creation.Check(unread).Stage, step.StageUnknown)
+}
+
+func TestACreatedTopicBelowItsMinISRClosesTheGate(t *testing.T) {
+	for name, c := range map[string]struct {
+		declared        *string
+		inherited, want string
+		end             step.Status
+	}{
+		"declared":            {new("3"), "1", "min_isr", step.Succeeded},
+		"enough in sync":      {new("2"), "3", "open", step.Succeeded},
+		"inherited":           {nil, "3", "min_isr", step.Succeeded},
+		"the creation failed": {new("3"), "3", "open", step.Failed},
+	} {
+		f := NewFixture(t, "1,2,3")
+		for _, b := range f.Initial.Brokers {
+			b.Config[state.MinISRConfig] = state.ConfigValue{Value: c.inherited, Source: state.SourceCluster}
+		}
+		f.Health = health.New(f.Session, f.Job, health.Baseline(f.Initial))
+		k := NewCreateTopic(f.Session, f.Health, f.Disks, f.Settings)
+		s := &plans.Step{Topic: "payments"}
+		if c.declared != nil {
+			s.Config = []plans.StepConfig{{Name: state.MinISRConfig, After: c.declared}}
+		}
+		creation := TaskOf(k, s)
+		creation.Status = c.end
+		f.Must(k.Ended([]*step.Task{creation}))
+
+		partitions := []state.Partition{ParsePartition("1,2,3")}
+		f.Stub.Live.Topics = append(f.Stub.Live.Topics, state.Topic{Name: s.Topic, Partitions: partitions})
+		f.Advance(0)
+		partitions[0] = ParsePartition("1,2,3 isr=1,2")
+		f.Advance(0)
+		Expect(t, name, GateOf(f.Health.Unhealthy), c.want)
+	}
 }
 
 func TestAllowRemoteCoversTieredStorage(t *testing.T) {
