@@ -315,3 +315,20 @@ func TestACancelDoesNotReorderTheReplicasFromBeforeAFinishedMove(t *testing.T) {
 		}
 	})
 }
+
+func TestAMoveThatNeverReachedKafkaHoldsADemotionOnlyForSeconds(t *testing.T) {
+	withLag(t, 0, []state.Topic{liveTopic("orders", mb, list(1, 3), list(2, 4))}, func(l *lab) {
+		l.applyInterrupted(l.plan(desiredState(mb/100, pinnedTopic("orders", list(1, 3), list(2, 6)))))
+		// The run was killed between this record and its request.
+		move := plans.Move{Topic: "orders", Before: list(1, 3), After: list(1, 5)}
+		write := journal.Write{Op: journal.Op(plans.Reassign), Moves: []plans.Move{move}}
+		l.record(journal.Record{Kind: journal.KindWrite, Write: &write})
+		began := l.clock.Now()
+		l.ForgetRequests()
+		l.expectDone(l.plan(demotionOf(1)))
+		requests := l.Requests(kmsg.AlterPartitionAssignments.Int16())
+		if len(requests) == 0 || requests[0].At.Sub(began) > 15*time.Second {
+			l.Errorf("want a reorder within 15 seconds\n%s", l.eventLog())
+		}
+	})
+}

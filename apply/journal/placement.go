@@ -19,6 +19,8 @@ type Placement struct {
 	Replicas []state.BrokerID `json:"replicas"`
 	// At is when the move was requested, cancelled, or seen to finish.
 	At time.Time `json:"at"`
+	// Unanswered is true if the request for the move has got no answer, so it may never have reached Kafka.
+	Unanswered bool `json:"unanswered,omitempty"`
 }
 
 // IsRecent reports whether a broker can still show earlier replicas. At can come from the clock of another machine,
@@ -31,8 +33,9 @@ func (s *State) addPlacements(r Record) {
 	case r.Kind == KindWrite && r.Write.Op == opReassign:
 		s.replaced = map[state.TopicPartition]Placement{}
 		for _, move := range r.Write.Moves {
-			s.replaced[move.Key()] = s.Placements[move.Key()]
-			s.place(move, move.After, r.At)
+			tp := move.Key()
+			s.replaced[tp] = s.Placements[tp]
+			s.Placements[tp] = Placement{TopicPartition: tp, Replicas: move.After, At: r.At, Unanswered: true}
 		}
 	case r.Kind == KindAnswer && s.Last.Write != nil:
 		s.answerPlacements(s.Last.Write, r)
@@ -44,10 +47,12 @@ func (s *State) addPlacements(r Record) {
 	maps.DeleteFunc(s.Placements, func(_ state.TopicPartition, p Placement) bool { return !p.IsRecent(r.At) })
 }
 
-// answerPlacements takes back the placements of refused and cancelled moves.
+// answerPlacements confirms the placements of accepted moves, and takes back those of refused and cancelled moves.
 func (s *State) answerPlacements(w *Write, r Record) {
 	for i, move := range w.Moves {
 		switch outcome := r.Answer.of(i); {
+		case w.Op == opReassign && outcome == Accepted:
+			s.place(move, move.After, r.At)
 		case w.Op == opReassign && outcome == Refused:
 			s.Placements[move.Key()] = s.replaced[move.Key()] // An empty one is not recent, and is dropped.
 		case w.Op == OpCancel && outcome == Accepted:

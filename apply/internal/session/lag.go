@@ -136,6 +136,11 @@ func (s *Session) MayUndoMove(tp state.TopicPartition, replicas []state.BrokerID
 		return s.View.Ending[tp] // All other moves in progress come from the controller, which is never behind.
 	}
 	placed := s.Recorded.Placements[tp]
+	// If neither the controller nor a broker shows a move that got no answer, its request was most likely lost. That
+	// must not hold up a demotion or a repair for minutes.
+	if placed.Unanswered && s.View.At.Sub(placed.At) >= MetadataGracePeriod {
+		return false
+	}
 	isShown := state.SameSet(p.Replicas, placed.Replicas)
 	return placed.IsRecent(s.View.At) && !isShown && !state.SameSet(replicas, placed.Replicas)
 }
