@@ -62,13 +62,16 @@ func (r *applyRun) checkPlan() error {
 // cluster. There, allow_data_loss may be left from an earlier merge, and somebody may have changed the value
 // by hand since. The loss is allowed if -target names its setting, or if its change is still pending.
 //
-// With -local-journal, it is unknown whether jobs apply merges, so the rule applies, too.
+// With -local-journal, or if the journal could not be read, it is unknown whether jobs apply merges. The rule then
+// applies, too.
 func (r *applyRun) checkUnattendedLosses(ctx context.Context, live *state.Snapshot) error {
 	if !r.request.AutoApprove || r.rehearsal != nil {
 		return nil
 	}
 	getsMerges := len(r.ws.Journal.LastRead().Cursors()) > 0
-	if !getsMerges && r.ws.Options.LocalJournal == "" {
+	isLocal := r.ws.Options.LocalJournal != ""
+	isUnread := live.IsUnread(state.PartJournal)
+	if !getsMerges && !isLocal && !isUnread {
 		return nil
 	}
 	var unnamed []plans.Key
@@ -89,7 +92,10 @@ func (r *applyRun) checkUnattendedLosses(ctx context.Context, live *state.Snapsh
 		return nil
 	}
 	summary := "This plan deletes records, but no merged commit asks for that"
-	if !getsMerges {
+	switch {
+	case isUnread:
+		summary = "This plan deletes records, and the journal with the merges cannot be read"
+	case !getsMerges:
 		summary = "This plan deletes records, and -local-journal hides the merges"
 	}
 	return &apply.Refusal{

@@ -1,6 +1,7 @@
 package workflow
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
 	"testing"
@@ -8,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"ballast/apply"
 	"ballast/apply/journal"
 	"ballast/config"
 	"ballast/config/diag"
@@ -75,6 +77,24 @@ func TestAJournalThatCannotBeReadIsUnreadOnce(t *testing.T) {
 	r, _ := Drift(t.Context(), ws.Options)
 	if len(lists.Filter(r.Unread, func(u state.Unread) bool { return u.What == state.PartJournal })) != 1 {
 		t.Errorf("for drift, the unread parts are %+v, want the journal once", r.Unread)
+	}
+}
+
+func TestAJournalThatCannotBeReadDoesNotLoosenConsent(t *testing.T) {
+	ws := workspaceOf(t, prodBlock+`
+topic "a" {
+  config          = { "retention.ms" = "1d" }
+  allow_data_loss = true
+}`)
+	snap := snapshotOf("a")
+	snap.Topics[0].Config[state.RetentionMs] = state.ConfigValue{Value: "604800000", Source: state.SourceTopic}
+	useCluster(t, ws, snap)
+	must(t, os.Mkdir(filepath.Join(ws.Options.Dir, journal.LocalDir), 0o755))
+	must(t, os.WriteFile(filepath.Join(ws.Options.Dir, journal.LocalDir, "id.journal"), []byte("damaged\ndamaged\n"), 0o644))
+	// The journal can answer again by the time that the run starts, so the refusal must come before that.
+	_, err := Apply(t.Context(), ws.Options, ApplyRequest{AutoApprove: true, Execute: executeNothing})
+	if refusal, isRefused := errors.AsType[*apply.Refusal](err); !isRefused || refusal.Code != "unattended_loss" {
+		t.Errorf("got %v, want a refusal of the loss", err)
 	}
 }
 
