@@ -161,7 +161,7 @@ func (l *Log) createTopic(ctx context.Context, replicas []state.BrokerID) (err e
 	}
 	if errors.Is(err, kerr.TopicAuthorizationFailed) {
 		create := state.Right{Operation: state.OpCreate, Topic: l.opts.Topic}
-		return fmt.Errorf("%w. Nothing was written", l.missingRight(ctx, create))
+		return fmt.Errorf("%w. Nothing was applied", l.missingRight(ctx, create))
 	}
 	if err == nil && l.opts.Created != nil {
 		l.opts.Created()
