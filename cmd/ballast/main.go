@@ -107,7 +107,7 @@ func newApp() *cli.App {
 		OnUsageError:              explainFlagError,
 	}
 	for _, c := range app.Commands {
-		c.Action = refuseEmptyFlags(c.Action)
+		c.Action = refuseEmptyFlags(withWatchdog(c.Action))
 		c.Flags = append(c.Flags, hidden(boolFlag("no-color", "print no colours")))
 		c.HideHelpCommand = true
 		c.OnUsageError = explainFlagError

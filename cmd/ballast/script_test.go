@@ -28,6 +28,7 @@ func TestMain(m *testing.M) {
 	// Tests start ballast by running the test binary again. This variable makes that process act as ballast.
 	const isBallast = "BALLAST_TEST_IS_MAIN"
 	sampleInterval = 0
+	usesWatchdog = false
 	if text := os.Getenv(lockSessionVariable); text != "" {
 		var err error
 		if lockSession, err = time.ParseDuration(text); err != nil {

@@ -17,11 +17,15 @@ import (
 
 // fileOf returns the file behind a stream, or nil.
 func fileOf(stream any) *os.File {
-	if filter, ok := stream.(*commandFilter); ok {
-		stream = filter.stream
+	switch s := stream.(type) {
+	case *watchedStream:
+		return fileOf(s.stream)
+	case *commandFilter:
+		return fileOf(s.stream)
+	case *os.File:
+		return s
 	}
-	f, _ := stream.(*os.File)
-	return f
+	return nil
 }
 
 // isTerminal reports whether a stream is a terminal.

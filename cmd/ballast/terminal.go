@@ -78,6 +78,8 @@ func ask(c *cli.Context, question string) (bool, error) {
 	printNotice(c, "%s", question)
 	fmt.Fprint(c.App.ErrWriter, `  Enter "yes" to continue: `)
 	defer fmt.Fprintln(c.App.ErrWriter)
+	resume := pauseWatchdog(c)
+	defer resume()
 	answered := make(chan bool, 1)
 	go func() {
 		var answer string

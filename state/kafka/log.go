@@ -9,6 +9,7 @@ import (
 
 	"github.com/segmentio/kafka-go"
 
+	"ballast/internal/waits"
 	"ballast/state"
 	"ballast/state/kafka/connection"
 )
@@ -203,6 +204,7 @@ func (l *Log) Held(ctx context.Context) error {
 	if l.lock == nil {
 		return fmt.Errorf("the lock of topic %q is not held", l.opts.Topic)
 	}
+	defer waits.Begin(ctx, "Kafka to confirm the lock of "+l.Name())()
 	ctx, cancel := context.WithTimeout(ctx, failoverSessions*l.opts.Session)
 	defer cancel()
 	generation, err := l.lock.confirm(ctx)

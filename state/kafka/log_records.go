@@ -9,6 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"ballast/internal/waits"
 	"ballast/state"
 )
 
@@ -100,6 +101,7 @@ var errRejoined = errors.New("the lock was taken again")
 // writeRecord writes a record that follows the given previous one. If that is the zero value, the
 // new record is a checkpoint.
 func (l *Log) writeRecord(ctx context.Context, previous recordID, record []byte) error {
+	defer waits.Begin(ctx, "Kafka to write the journal to "+l.Name())()
 	l.last = recordID{}
 	return l.retry(func() error {
 		if !l.epochIsOpen {

@@ -9,6 +9,7 @@ import (
 	"ballast/apply/journal"
 	"ballast/config/diag"
 	"ballast/internal/phrase"
+	"ballast/internal/waits"
 )
 
 // lockPoll is the time between two tries to take a lock that another run holds.
@@ -51,6 +52,7 @@ func (s *Session) PreemptedBy() *journal.Holder { return s.preemptedBy.Load() }
 // waitForLock calls take until it succeeds or LockTimeout has passed, and then reads the journal. It warns
 // once about each holder that it waits for. The warning is a format for the journal's name and the holder.
 func (s *Session) waitForLock(take func(context.Context, journal.Holder) error, warning string) error {
+	defer waits.Begin(s.Ctx, "the lock of "+s.Journal.Name())()
 	var reported journal.Holder
 	for {
 		err := take(s.ReadCtx, s.Holder)

@@ -30,7 +30,6 @@ import (
 func (s *Session) Observe(timeout time.Duration) error {
 	var meta *state.Snapshot
 	err := s.RetryRead("the cluster's metadata", timeout, func(ctx context.Context) (err error) {
-		defer s.reportIfSlow("the cluster's metadata")()
 		meta, err = s.Cluster.RefreshMetadata(ctx, s.metadata)
 		return err
 	})
@@ -151,7 +150,6 @@ func (s *Session) ReadConfigs(
 	for _, key := range keys {
 		readings[key] = Reading{}
 	}
-	defer s.reportIfSlow("the configs from the brokers")()
 	var mu sync.Mutex
 	var readers errgroup.Group
 	readers.SetLimit(ParallelReads)

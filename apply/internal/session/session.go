@@ -233,7 +233,6 @@ func (s *Session) Begin(b *journal.Begin) error {
 
 func (s *Session) append(r journal.Record) error {
 	r.At = s.Clock.Now().UTC()
-	defer s.reportIfSlow("the journal in " + s.Journal.Name())()
 	return s.Journal.Append(context.WithoutCancel(s.Ctx), r)
 }
 
@@ -270,10 +269,7 @@ func (s *Session) WriteUnrecorded(n int, send func(ctx context.Context) ([]error
 // checkLock returns an error if the lock is lost. It runs right before each write, because Kafka would
 // also accept the write from a run that no longer holds the lock.
 func (s *Session) checkLock() error {
-	done := s.reportIfSlow("the lock of " + s.Journal.Name())
-	err := s.Journal.Held(s.writeCtx)
-	done()
-	if err != nil {
+	if err := s.Journal.Held(s.writeCtx); err != nil {
 		s.JournalLost = true
 		return fmt.Errorf("the lock of %s was lost (%v). Another run may have started, so this one stopped writing",
 			s.Journal.Name(), err)
@@ -284,9 +280,7 @@ func (s *Session) checkLock() error {
 // send sends a write, and returns one error for each of its n items.
 func (s *Session) send(n int, send func(ctx context.Context) ([]error, error)) ([]error, error) {
 	s.Wrote = true
-	done := s.reportIfSlow("the answer to a write")
 	errs, failed := send(s.writeCtx)
-	done()
 	if failed != nil {
 		if s.Ctx.Err() != nil {
 			return nil, errInterrupted // The next run finds out whether the write was carried out.

@@ -3,6 +3,7 @@ package connection
 import (
 	"context"
 	"errors"
+	"fmt"
 	"net"
 	"sync"
 	"time"
@@ -10,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"ballast/internal/waits"
 	"ballast/state"
 )
 
@@ -137,6 +139,7 @@ func (b *Broker) Versions() Versions {
 // ErrClientClosed, or the error of a cancelled ctx. The caller checks the error codes in the
 // answer.
 func (b *Broker) Read(ctx context.Context, req kmsg.Request, timeout time.Duration) (kmsg.Response, error) {
+	defer waits.Begin(ctx, b.describeWait(req))()
 	for closes := 1; ; closes++ {
 		c, err := b.acquire(ctx)
 		if err != nil {
@@ -162,6 +165,28 @@ func (b *Broker) Read(ctx context.Context, req kmsg.Request, timeout time.Durati
 			return nil, err
 		}
 	}
+}
+
+// describeWait says who must answer a request.
+func (b *Broker) describeWait(req kmsg.Request) string {
+	who := fmt.Sprintf("broker %d", b.ID)
+	if b.ID == state.Bootstrap {
+		who = b.Address
+	}
+	if needsController(req) {
+		who += " or the controller"
+	}
+	return who + " to answer " + kmsg.NameForKey(req.Key())
+}
+
+// needsController reports whether a broker cannot answer a request without the controller.
+func needsController(req kmsg.Request) bool {
+	switch req.(type) {
+	case kmsg.AdminRequest, *kmsg.IncrementalAlterConfigsRequest, *kmsg.AlterClientQuotasRequest,
+		*kmsg.CreateACLsRequest, *kmsg.DeleteACLsRequest:
+		return true
+	}
+	return false
 }
 
 // confirmRefusal decides whether a broker that keeps closing the connection refuses one request or
@@ -194,6 +219,7 @@ func (b *Broker) setRefuses(req kmsg.Request, refuses bool) {
 // for the whole timeout, since a broker that hangs can still carry out the write. The errors are
 // those of Read. NoAnswerError.Sent says whether the request may have arrived.
 func (b *Broker) Write(ctx context.Context, req kmsg.Request, timeout time.Duration) (kmsg.Response, error) {
+	defer waits.Begin(ctx, b.describeWait(req))()
 	for closes := 1; ; closes++ {
 		c, err := b.acquire(ctx)
 		if err != nil {

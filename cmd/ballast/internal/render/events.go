@@ -36,6 +36,8 @@ type Events struct {
 	bar *progressbar.ProgressBar
 	// lastProgress is the time of the last progress event that was written, by the run's clock.
 	lastProgress time.Time
+	// lastProgressWritten is the same moment by the wall clock. The two differ in a rehearsal.
+	lastProgressWritten time.Time
 	// lastBlockers is the text that last explained why the run waits. It is kept so that it is not repeated.
 	lastBlockers string
 	// routine counts the routine events toward the limit routineLines.
@@ -81,7 +83,7 @@ func (v *Events) Event(e event.Event) {
 	case event.Warning:
 		message = "Warning: " + message
 	case event.GateWaiting:
-		message, blockers = v.waiting(e)
+		message, blockers = v.describeGates(e)
 	default:
 	}
 	v.line(e.At, eventColours[e.Kind], message)
@@ -154,8 +156,11 @@ func (v *Events) showsRoutine(e event.Event) bool {
 	return v.routine <= routineLines
 }
 
-// interrupted is the kind of the event that Interrupted writes. Package apply never emits it.
-const interrupted event.Kind = "interrupted"
+// The methods Interrupted and Waiting write these kinds of events. Package apply never emits them.
+const (
+	interrupted event.Kind = "interrupted"
+	longWait    event.Kind = "waiting"
+)
 
 // eventColours has the colours of the important events. Only these events are shown with -quiet.
 var eventColours = map[event.Kind]layout.Style{
@@ -165,6 +170,7 @@ var eventColours = map[event.Kind]layout.Style{
 	event.Drained:        layout.Bold,
 	event.WritesRestored: layout.Green,
 	interrupted:          layout.Yellow,
+	longWait:             layout.Yellow,
 	event.Warning:        layout.Yellow,
 	event.GateWaiting:    layout.Yellow,
 	event.Deferred:       layout.Yellow,
@@ -173,9 +179,9 @@ var eventColours = map[event.Kind]layout.Style{
 	event.MinISRHeld:     layout.Yellow,
 }
 
-// waiting returns the line that says that the run is waiting, and a text with the reasons. That text is "" if
+// describeGates returns the line that says that the run is waiting, and a text with the reasons. That text is "" if
 // the reasons are the same as last time.
-func (v *Events) waiting(e event.Event) (message, blockers string) {
+func (v *Events) describeGates(e event.Event) (message, blockers string) {
 	var b strings.Builder
 	_ = layout.Write(&b, v.Options, func(t *layout.Writer) { writeBlockers(t, "            ", e.Blockers) })
 	message = "Waiting"
@@ -234,6 +240,11 @@ func (v *Events) Interrupted() {
 	})
 }
 
+// Waiting writes a message that says why a command has printed nothing for a while.
+func (v *Events) Waiting(message string) {
+	v.Event(event.Event{At: time.Now(), Kind: longWait, Message: message})
+}
+
 // Result writes the last line of a JSON log. It adds nothing to a text log, where the caller prints the result.
 func (v *Events) Result(result any) {
 	v.mu.Lock()
@@ -264,15 +275,18 @@ func (v *Events) clear() {
 	}
 }
 
-// isProgressDue reports whether to write progress now: every 5 seconds, and less often the
-// longer a run takes.
+// isProgressDue reports whether to write progress now: every 5 seconds at first, and less often the
+// longer a run takes. However, the reader never waits for more than 30 seconds.
 func (v *Events) isProgressDue(e event.Event) bool {
 	twentiethOfRun := time.Duration(e.Progress.Elapsed / 20 * float64(time.Second))
 	interval := max(5*time.Second, twentiethOfRun)
-	if !v.lastProgress.IsZero() && e.At.Sub(v.lastProgress) < interval {
+	isDueInRun := v.lastProgress.IsZero() || e.At.Sub(v.lastProgress) >= interval
+	isDueForReader := time.Since(v.lastProgressWritten) >= 30*time.Second
+	if !isDueInRun && !isDueForReader {
 		return false
 	}
 	v.lastProgress = e.At
+	v.lastProgressWritten = time.Now()
 	return true
 }
 

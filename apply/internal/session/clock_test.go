@@ -2,7 +2,6 @@ package session
 
 import (
 	"context"
-	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -35,20 +34,6 @@ func TestRealTimeDoesNotCountOnASimulatedClock(t *testing.T) {
 		err := s.LimitTo(time.Second, func() error { return s.Record(journal.Record{Kind: journal.KindStop}) })
 		if err != nil || s.ReadCtx.Err() != nil {
 			t.Errorf("%v; reads end with %v", err, s.ReadCtx.Err())
-		}
-	})
-}
-
-func TestARunSaysThatItWaitsForItsJournal(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		var said []string
-		s := New(t.Context(), Env{Journal: journal.Open(slowLog{}, ""), Events: func(e event.Event) { said = append(said, e.Message) }})
-		defer s.End()
-		if err := s.Record(journal.Record{Kind: journal.KindStop}); err != nil {
-			t.Fatal(err)
-		}
-		if len(said) != 2 || !strings.HasPrefix(said[0], "Waiting for the journal in the topic for 10s") {
-			t.Errorf("it says %q, want 2 messages, the first about a wait of 10s for the journal", said)
 		}
 	})
 }

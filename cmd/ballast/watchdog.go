@@ -1,0 +1,156 @@
+package main
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"io"
+	"sync"
+	"time"
+
+	"github.com/urfave/cli/v2"
+
+	"ballast/cmd/ballast/internal/render"
+	"ballast/internal/phrase"
+	"ballast/internal/waits"
+)
+
+// This file makes a command say what it is waiting for if it has printed nothing for a while. People and CI systems
+// tend to kill a silent command.
+
+const (
+	// slowWait is how long a command can wait silently for one thing, such as a broker's answer.
+	slowWait = 10 * time.Second
+	// maxSilence is how long a command can be silent for any reason. Gates and copies print a line every 30 seconds.
+	maxSilence = 40 * time.Second
+)
+
+// usesWatchdog is false in tests whose output must not depend on the machine's speed.
+var usesWatchdog = true
+
+// withWatchdog runs the action under a watchdog, if its command can connect to a cluster.
+func withWatchdog(action cli.ActionFunc) cli.ActionFunc {
+	return func(c *cli.Context) error {
+		if usesWatchdog && findFlag(c.Command, "bootstrap") != nil {
+			stop := startWatchdog(c)
+			defer stop()
+		}
+		return action(c)
+	}
+}
+
+// watchdog sees all output of a command, and prints a line on standard error if there is none for too long.
+type watchdog struct {
+	stderr  io.Writer
+	events  *render.Events
+	tracker waits.Tracker
+	began   time.Time
+	// expectsSilence is true if the user has asked for rare output. Only slow waits are then reported.
+	expectsSilence bool
+
+	// mutex is held during each write, and guards the fields below.
+	mutex      sync.Mutex
+	lastOutput time.Time
+	lastReport time.Time
+	isPaused   bool
+	// isMidLine is true if standard error ends in an unfinished line, such as a progress bar.
+	isMidLine bool
+}
+
+// startWatchdog replaces the command's streams and context with ones that a new watchdog sees.
+func startWatchdog(c *cli.Context) (stop func()) {
+	w := &watchdog{
+		stderr:         c.App.ErrWriter,
+		events:         render.NewEvents(c.App.ErrWriter, eventOptions(c)),
+		began:          time.Now(),
+		lastOutput:     time.Now(),
+		expectsSilence: c.Bool("quiet") || c.Bool("watch"),
+	}
+	c.App.Writer = &watchedStream{watchdog: w, stream: c.App.Writer}
+	c.App.ErrWriter = &watchedStream{watchdog: w, stream: c.App.ErrWriter, isStderr: true}
+	c.Context = waits.WithTracker(c.Context, &w.tracker)
+
+	// The watchdog outlasts a Ctrl-C, because a run still has to clean up then.
+	ctx, cancel := context.WithCancel(context.Background())
+	var running sync.WaitGroup
+	running.Go(func() {
+		for sleep(ctx, time.Second) == nil {
+			w.reportIfDue()
+		}
+	})
+	return func() {
+		cancel()
+		running.Wait()
+	}
+}
+
+// pauseWatchdog keeps the command's watchdog from interrupting a prompt.
+func pauseWatchdog(c *cli.Context) (resume func()) {
+	stream, isWatched := c.App.ErrWriter.(*watchedStream)
+	if !isWatched {
+		return func() {}
+	}
+	stream.watchdog.setPaused(true)
+	return func() { stream.watchdog.setPaused(false) }
+}
+
+func (w *watchdog) setPaused(isPaused bool) {
+	w.mutex.Lock()
+	defer w.mutex.Unlock()
+	w.isPaused = isPaused
+	w.lastOutput = time.Now()
+}
+
+func (w *watchdog) reportIfDue() {
+	w.mutex.Lock()
+	defer w.mutex.Unlock()
+	message := w.dueMessage()
+	if message == "" || w.isPaused {
+		return
+	}
+	if w.isMidLine {
+		fmt.Fprintln(w.stderr)
+		w.isMidLine = false
+	}
+	w.events.Waiting(message)
+	w.lastReport = time.Now()
+}
+
+// dueMessage returns the line to print now, or "".
+func (w *watchdog) dueMessage() string {
+	silence := time.Since(w.lastOutput)
+	if silence < slowWait || time.Since(w.lastReport) < maxSilence {
+		return ""
+	}
+	wait, isWaiting := w.tracker.Oldest()
+	if isWaiting && time.Since(wait.Since) >= slowWait {
+		return fmt.Sprintf("Waiting for %s (%s so far)", wait.What, phrase.Round(time.Since(wait.Since)))
+	}
+	if silence >= maxSilence && !w.expectsSilence {
+		return fmt.Sprintf("Still working after %s", phrase.Round(time.Since(w.began)))
+	}
+	return ""
+}
+
+// watchedStream is standard output or standard error under a watchdog.
+type watchedStream struct {
+	watchdog *watchdog
+	stream   io.Writer
+	isStderr bool
+}
+
+// Write implements io.Writer.
+func (s *watchedStream) Write(text []byte) (int, error) {
+	if len(text) == 0 {
+		return 0, nil
+	}
+	w := s.watchdog
+	w.mutex.Lock()
+	defer w.mutex.Unlock()
+	n, err := s.stream.Write(text)
+	w.lastOutput = time.Now()
+	if s.isStderr {
+		w.isMidLine = !bytes.HasSuffix(text, []byte("\n"))
+	}
+	return n, err
+}
