@@ -77,10 +77,10 @@ func (tr *trial) playSeed(seed uint64, deadline time.Time) {
 	previous := tr.request
 	for i := 0; i == 0 || (i < roundsPerSeed && time.Now().Before(deadline)); i++ {
 		edits := &editor{
-			random:    random(i, editStream),
-			minFactor: tr.setup.minFactor,
-			previous:  previous,
-			canLose:   tr.observe().canLose,
+			random:   random(i, editStream),
+			setup:    tr.setup,
+			previous: previous,
+			canLose:  tr.observe().canLose,
 		}
 		previous = tr.request
 		tr.note("round %d", i+1)

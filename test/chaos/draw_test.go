@@ -24,6 +24,8 @@ type setup struct {
 	isLarge      bool
 	// minFactor is the lowest replication factor of a declared topic. With 3, any two brokers can fail.
 	minFactor int
+	// singleBroker starts with the only replica of the topic app-single.
+	singleBroker int32
 }
 
 func drawSetup(random *rand.Rand) setup {
@@ -33,6 +35,7 @@ func drawSetup(random *rand.Rand) setup {
 		minFactor: 2 + random.IntN(2),
 	}
 	s.kafkaJournal = chance(random, 0.5) || s.byMerge
+	s.singleBroker = pick(random, allBrokers)
 	return s
 }
 
@@ -57,8 +60,8 @@ func (s setup) firstRequest() request {
 
 // editor draws edits of a request.
 type editor struct {
-	random    *rand.Rand
-	minFactor int
+	random *rand.Rand
+	setup  setup
 	// previous is the request before the last round's edits.
 	previous request
 	// canLose reports whether each partition would keep an in-sync replica without these brokers.
@@ -105,7 +108,7 @@ func (e *editor) pickTopic(r request) (string, topicRequest) {
 
 func (e *editor) changeFactor(r request) string {
 	name, topic := e.pickTopic(r)
-	topic.factor = e.minFactor + e.random.IntN(5-e.minFactor)
+	topic.factor = e.setup.minFactor + e.random.IntN(5-e.setup.minFactor)
 	r.topics[name] = topic
 	return fmt.Sprintf("replication factor of %s to %d", name, topic.factor)
 }
@@ -120,8 +123,12 @@ func (e *editor) changeRacks(r request) string {
 	return fmt.Sprintf("racks of %s to %v", name, topic.racks)
 }
 
+// drain prefers the broker of app-single, because a careless move of that topic refuses writes.
 func (e *editor) drain(r request) string {
 	id := pick(e.random, allBrokers)
+	if chance(e.random, 0.5) {
+		id = e.setup.singleBroker
+	}
 	if broker := r.brokers[id]; !broker.dead {
 		broker.drained = true
 		r.brokers[id] = broker

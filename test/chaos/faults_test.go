@@ -1,15 +1,12 @@
 package chaos
 
 import (
-	"context"
 	"fmt"
 	"math/rand/v2"
 	"os/exec"
 	"runtime"
 	"slices"
 	"syscall"
-
-	"github.com/twmb/franz-go/pkg/kadm"
 
 	"ballast/test/realkafka"
 )
@@ -167,12 +164,7 @@ func (in *incident) reassign(p partition, replicas []int32) string {
 	}
 	in.faults.begin()
 	in.playedAnotherTool = true // A request that times out can still take effect.
-	ctx, cancel := context.WithTimeout(in.t.Context(), requestTimeout)
-	defer cancel()
-	var request kadm.AlterPartitionAssignmentsReq
-	request.Assign(p.topic, p.partition, replicas)
-	response, err := in.observer.admin.AlterPartitionAssignments(ctx, request)
-	if err != nil || response.Error() != nil {
+	if in.observer.reassign(in.t.Context(), p.partitionID, replicas) != nil {
 		return ""
 	}
 	if replicas == nil {

@@ -97,6 +97,19 @@ func (o *observer) moves(ctx context.Context) (map[partitionID]partition, error)
 	return moves, nil
 }
 
+// reassign submits a move, or cancels one if replicas is nil.
+func (o *observer) reassign(ctx context.Context, id partitionID, replicas []int32) error {
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+	defer cancel()
+	var request kadm.AlterPartitionAssignmentsReq
+	request.Assign(id.topic, id.partition, replicas)
+	response, err := o.admin.AlterPartitionAssignments(ctx, request)
+	if err != nil {
+		return err
+	}
+	return response.Error()
+}
+
 // observe reads the brokers, the partitions and their moves.
 func (o *observer) observe(ctx context.Context) (*observation, error) {
 	moves, err := o.moves(ctx)

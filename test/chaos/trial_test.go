@@ -5,6 +5,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -80,6 +81,7 @@ func (tr *trial) createTopics() {
 		_, err := tr.observer.admin.CreateTopic(tr.t.Context(), int32(topic.partitions), int16(topic.factor), configs, name)
 		tr.must(err)
 	}
+	tr.placeSingleReplica()
 	backend := "local"
 	if tr.setup.kafkaJournal {
 		backend = "kafka"
@@ -102,6 +104,20 @@ func (tr *trial) createTopics() {
 	tr.requireMatch("ballast exited with 0", nil)
 	tr.awaitRecovery()
 	tr.isSettled = true
+}
+
+// placeSingleReplica moves the empty topic app-single to the broker that the seed has drawn.
+func (tr *trial) placeSingleReplica() {
+	id := partitionID{"app-single", 0}
+	replicas := []int32{tr.setup.singleBroker}
+	tr.must(tr.await(metadataLag, func() error { return tr.observer.reassign(tr.t.Context(), id, replicas) }))
+	isPlaced := func(p partition) bool { return p.partitionID == id && slices.Equal(p.replicas, replicas) }
+	tr.must(tr.await(metadataLag, func() error {
+		if !slices.ContainsFunc(tr.observe().partitions, isPlaced) {
+			return fmt.Errorf("%s is not on broker %v", id, replicas)
+		}
+		return nil
+	}))
 }
 
 // hasTraffic reports whether the test writes to a partition. It leaves out the internal topics, and the bulk
