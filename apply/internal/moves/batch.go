@@ -9,7 +9,8 @@ import (
 
 var _ step.Batcher = (*Reassign)(nil)
 
-// DescribeBatch implements step.Batcher. It leaves out the gates that were skipped, or lacked their facts.
+// DescribeBatch implements step.Batcher. It lists only the gates that have really checked a move of the batch.
+// For example, it leaves out the disk space gate if the brokers do not report their free space.
 func (k *Reassign) DescribeBatch(tasks []*step.Task) (batch event.Batch) {
 	checked := map[string]bool{}
 	for _, t := range tasks {

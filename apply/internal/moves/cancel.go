@@ -31,11 +31,11 @@ const cancelPoll = 200 * time.Millisecond
 // counts as cancelled, and Cancel warns that its order has changed.
 func Cancel(s *session.Session, moves []plans.Move) (cancelled []plans.Move, refused []step.Left, err error) {
 	c := cancellation{
-		session:    s,
-		pending:    moves,
-		sentAt:     map[cancelRequest]time.Time{},
-		showsBy:    map[state.TopicPartition]time.Time{},
-		misordered: map[state.TopicPartition]bool{},
+		session:      s,
+		pending:      moves,
+		sentAt:       map[cancelRequest]time.Time{},
+		showsBy:      map[state.TopicPartition]time.Time{},
+		needsReorder: map[state.TopicPartition]bool{},
 	}
 	if err := c.runRounds(); err != nil || len(c.cancelled) == 0 {
 		return c.cancelled, c.refused, err
@@ -45,9 +45,9 @@ func Cancel(s *session.Session, moves []plans.Move) (cancelled []plans.Move, ref
 	err = s.RecordMoves(journal.KindLost, c.cancelled)
 	message := fmt.Sprintf("Cancelled %s: %s", phrase.Count(len(partitions), "move"), phrase.List("%s", partitions))
 	s.Emit(event.Event{Kind: event.Canceled, Partitions: partitions, Message: message})
-	if len(c.unordered) > 0 {
+	if len(c.reorderRefused) > 0 {
 		s.Warn("The preferred leader of %s can differ from before, "+
-			"because Kafka does not reorder replicas on a cordoned broker", phrase.List("%s", c.unordered))
+			"because Kafka does not reorder replicas on a cordoned broker", phrase.List("%s", c.reorderRefused))
 	}
 	return c.cancelled, c.refused, err
 }
@@ -59,16 +59,17 @@ type cancellation struct {
 	pending   []plans.Move
 	cancelled []plans.Move
 	refused   []step.Left
-	unordered []state.TopicPartition // These were cancelled, but are not in their old order.
+	// reorderRefused lists the cancelled partitions whose old replica order Kafka has refused to restore.
+	reorderRefused []state.TopicPartition
 
 	// sentAt is when each request was last sent.
 	sentAt map[cancelRequest]time.Time
 	// showsBy has a deadline for each partition. If Kafka has carried out the last request, the metadata
 	// must show it by then.
 	showsBy map[state.TopicPartition]time.Time
-	// misordered marks the partitions whose replicas Kafka's cancel has left in another order than before. A broker
-	// that has not even learned of the move still shows the old order.
-	misordered map[state.TopicPartition]bool
+	// needsReorder marks the partitions whose cancel is known to have changed the replica order. The metadata cannot
+	// be trusted for this, because a broker that has not even learned of the move still shows the old order.
+	needsReorder map[state.TopicPartition]bool
 }
 
 type cancelRequest struct {
@@ -114,15 +115,7 @@ func (c *cancellation) update() map[cancelStage][]plans.Move {
 	due := map[cancelStage][]plans.Move{}
 	var pending []plans.Move
 	for _, m := range c.pending {
-		stage := stageOfCancel(c.session.View, m)
-		looksOver := stage == undone || c.session.View.Ending[m.Key()]
-		switch {
-		case looksOver && c.misordered[m.Key()]:
-			stage = sendReorder // The view is behind: Kafka's cancel is known to have left another order.
-		case stage == sendReorder && c.session.MayUndoMove(m.Key(), m.Before):
-			stage = waitForEnd // The move only looks cancelled. If it has finished, a reorder would copy data back.
-		}
-		switch stage {
+		switch stage := c.stageOf(m); stage {
 		case undone:
 			c.cancelled = append(c.cancelled, m)
 		case wouldLoseData:
@@ -147,6 +140,19 @@ func (c *cancellation) update() map[cancelStage][]plans.Move {
 	}
 	c.pending = pending
 	return due
+}
+
+// stageOf returns the result of stageOfCancel, corrected for the cases in which the view can be stale.
+func (c *cancellation) stageOf(m plans.Move) cancelStage {
+	shown := stageOfCancel(c.session.View, m)
+	looksOver := shown == undone || c.session.View.Ending[m.Key()]
+	switch {
+	case looksOver && c.needsReorder[m.Key()]:
+		return sendReorder
+	case shown == sendReorder && c.session.MayUndoMove(m.Key(), m.Before):
+		return waitForEnd // The move only looks cancelled. If it has finished, a reorder would copy data back.
+	}
+	return shown
 }
 
 // send sends one request that cancels moves or restores their replica order, depending on stage. A move
@@ -177,13 +183,13 @@ func (c *cancellation) send(stage cancelStage, moves []plans.Move) error {
 		case session.OutcomeOf(answer) != session.Rejected:
 			c.showsBy[m.Key()] = c.session.Clock.Now().Add(settings.ResendAfter(answer))
 			if answer == nil {
-				c.misordered[m.Key()] = stage == sendCancel && changesOrder(c.session.View.Partition(m.Key()), m)
+				c.needsReorder[m.Key()] = stage == sendCancel && changesOrder(c.session.View.Partition(m.Key()), m)
 			}
 		case errors.Is(answer, kerr.NoReassignmentInProgress), errors.Is(answer, kerr.UnknownTopicOrPartition):
 			// The move is over. The next round shows how it ended.
 		case stage == sendReorder && state.IsCordonRefusal(answer):
 			c.cancelled = append(c.cancelled, m)
-			c.unordered = append(c.unordered, m.Key())
+			c.reorderRefused = append(c.reorderRefused, m.Key())
 			c.forget(m)
 		default:
 			c.refused = append(c.refused, refusedCancel(m, answer.Error()))
@@ -194,9 +200,10 @@ func (c *cancellation) send(stage cancelStage, moves []plans.Move) error {
 }
 
 // changesOrder reports whether Kafka's cancel of a running move restores its old replicas in another order.
+// For example, Kafka lists the move [1 2 3] -> [3 2 4] as [3 2 4 1], so a cancel leaves [3 2 1].
 func changesOrder(p *state.Partition, m plans.Move) bool {
-	left := state.Without(p.Replicas, p.Adding)
-	return state.SameSet(left, m.Before) && !slices.Equal(left, m.Before)
+	restored := state.Without(p.Replicas, p.Adding)
+	return state.SameSet(restored, m.Before) && !slices.Equal(restored, m.Before)
 }
 
 func (c *cancellation) forget(m plans.Move) {

@@ -16,7 +16,9 @@ import (
 
 // SafeToCancel splits moves into those that can be cancelled, and those whose cancel would stop producers.
 // A cancel drops all new replicas of a move. That includes a replica that is already in sync, and that the
-// partition may now need to reach its min ISR. It also refuses a retargeted move: see plans.RunningMove.Inherited.
+// partition may now need to reach its min ISR.
+//
+// SafeToCancel also refuses a retargeted move: see plans.RunningMove.Inherited.
 func SafeToCancel(s *session.Session, moves []plans.Move) (safe []plans.Move, refused []step.Left, err error) {
 	if len(moves) == 0 {
 		return nil, nil, nil
@@ -27,6 +29,7 @@ func SafeToCancel(s *session.Session, moves []plans.Move) (safe []plans.Move, re
 	if err != nil {
 		return nil, nil, err
 	}
+	// Any one answer can have a stale ISR, so a cancel must be safe according to all answers.
 	answers := append(s.Cluster.MetadataFromTwo(s.ReadCtx, s.View.LiveBrokers(), topics), s.View.Snapshot)
 	for _, m := range moves {
 		if s.View.Inherited[m.Key()] != nil {
@@ -43,17 +46,17 @@ func SafeToCancel(s *session.Session, moves []plans.Move) (safe []plans.Move, re
 			safe = append(safe, m)
 			continue
 		}
-		left := len(afterCancel(m, answers[at].Partition(m.Key())).ISR)
+		stillInSync := len(afterCancel(m, answers[at].Partition(m.Key())).ISR)
 		refused = append(refused, refusedCancel(m, fmt.Sprintf(
 			"it would keep only %s in sync, and could refuse writes with acks=all. "+
 				"Start its brokers, or lower the topic's min.insync.replicas to %d",
-			phrase.Count(left, "replica"), left)))
+			phrase.Count(stillInSync, "replica"), stillInSync)))
 	}
 	return safe, refused, nil
 }
 
-// SpareRepairs splits moves into the running repairs of partitions that refuse writes, and all others. An error means
-// that the command must stop.
+// SpareRepairs picks out the moves that a cancel should spare: the running repairs of partitions that refuse writes.
+// It returns all remaining moves as others. An error means that the command must stop.
 func SpareRepairs(
 	s *session.Session, moves []plans.Move,
 ) (others []plans.Move, repairs []state.TopicPartition, err error) {

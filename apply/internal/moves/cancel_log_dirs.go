@@ -30,8 +30,8 @@ func LogDirMovesToCancel(s *session.Session, all bool) ([]plans.LogDirMove, erro
 	if err != nil {
 		return nil, err
 	}
-	isOthers := func(m plans.LogDirMove) bool { return !s.Recorded.HasLogDirMove(m.Request()) }
-	others := lists.Filter(plans.LogDirMovesInFlight(snap), isOthers)
+	isOfOtherTool := func(m plans.LogDirMove) bool { return !s.Recorded.HasLogDirMove(m.Request()) }
+	others := lists.Filter(plans.LogDirMovesInFlight(snap), isOfOtherTool)
 	return append(moves, others...), nil
 }
 
@@ -42,8 +42,9 @@ func CancelLogDirMoves(
 	s *session.Session, moves []plans.LogDirMove,
 ) (cancelled []plans.LogDirMove, refused []step.Left, err error) {
 	var over []plans.LogDirMove
-	sent := map[state.AlterLogDir]error{}
-	for began := s.Clock.Now(); len(moves) > 0; {
+	lastErrs := map[state.AlterLogDir]error{} // It has an entry, possibly nil, for each move whose cancel was sent.
+	began := s.Clock.Now()
+	for len(moves) > 0 {
 		answers := s.Cluster.ReplicaSizes(s.ReadCtx, partitionsByBroker(moves))
 		overdue := s.Clock.Now().Sub(began) > session.MetadataGracePeriod
 		var unanswered, moving []plans.LogDirMove
@@ -51,17 +52,19 @@ func CancelLogDirMoves(
 		for _, m := range moves {
 			answer, answered := answers[m.Broker]
 			dir, future := answer.Find(m.TopicPartition)
-			lastErr, wasSent := sent[m.Request()]
+			lastErr, wasSent := lastErrs[m.Request()]
 			// If the move finishes right before the cancel arrives, the cancel starts a move back to the
 			// old log dir. That move has to be cancelled too.
 			isMoving := future == m.To || (wasSent && future == m.From)
 			hasStopped := answered && !isMoving
+			hasArrived := dir == m.To
+			mustGiveUp := overdue || !s.View.Alive[m.Broker] || session.OutcomeOf(lastErr) == session.Rejected
 			switch {
-			case hasStopped && wasSent && dir != m.To:
+			case hasStopped && wasSent && !hasArrived:
 				cancelled = append(cancelled, m)
 			case hasStopped:
 				over = append(over, m)
-			case overdue, !s.View.Alive[m.Broker], session.OutcomeOf(lastErr) == session.Rejected:
+			case mustGiveUp:
 				refused = append(refused, refusedDirCancel(m, lastErr))
 			case answered:
 				moving = append(moving, m)
@@ -72,7 +75,7 @@ func CancelLogDirMoves(
 		}
 		errs, err := disks.AlterLogDirs(s, journal.OpCancelLogDir, requests)
 		for i := range errs {
-			sent[moving[i].Request()] = errs[i]
+			lastErrs[moving[i].Request()] = errs[i]
 		}
 		moves = append(unanswered, moving...)
 		if err == nil && len(moves) > 0 {

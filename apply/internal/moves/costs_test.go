@@ -31,8 +31,8 @@ func TestPendingMovesAreMeasuredInTurns(t *testing.T) {
 
 func TestAMoveDoesNotStartWithAnOldSize(t *testing.T) {
 	k := manyMoves(t, 2)
-	k.meter.sized = k.session.Clock.Now()
-	k.meter.unresponsive[1] = k.meter.sized.Add(time.Hour)
+	k.meter.leadersAsked = k.session.Clock.Now()
+	k.meter.unresponsive[1] = k.meter.leadersAsked.Add(time.Hour)
 	fresh, stale := k.queue.front[0], k.queue.front[1]
 	fresh.hasFreshSize = true
 	k.meter.measureBeforeStart([]*move{fresh, stale})

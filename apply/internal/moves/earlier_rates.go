@@ -12,21 +12,25 @@ import (
 	"ballast/state"
 )
 
-// This file keeps a run from changing the speed of copies that it only watches. Kafka has one rate per broker. So while
-// the run's own copies use a broker, the watched copies on that broker share the run's rate.
+// This file is about copies that an earlier run has started, and that this run only watches. They should keep their
+// speed. However, Kafka has one rate per broker. So while this run's own copies use a broker, the watched copies on
+// that broker share this run's rate.
 
-// keepsRate reports whether a move of an earlier run keeps its current throttle. That is the case if the move is
-// outside the run's -target or is about to be cancelled, or if this run has no throttle and no -throttle flag.
+// keepsRate reports whether a move keeps the throttle that an earlier run gave it, instead of following this run's.
 func (t *throttles) keepsRate(m *move) bool {
-	switch {
-	case m.Step != nil: // It is in this run's plan.
+	if isInPlan := m.Step != nil; isInPlan {
 		return false
-	case t.rates == nil && !t.job.ThrottleGiven && !t.wasSlowed(m):
-		return true
-	case m.later != nil:
-		return m.later.replacement == plans.CancelFirst && m.later.Active() && m.later.Blocker == nil
 	}
-	return m.Unrelated
+	// A run without a throttle lifts earlier rates only if -throttle asks for that, or if a pause has set them.
+	hasNoThrottleSetting := t.rates == nil && !t.job.ThrottleGiven
+	if hasNoThrottleSetting && !t.wasSlowed(m) {
+		return true
+	}
+	if later := m.later; later != nil {
+		isAboutToBeCancelled := later.replacement == plans.CancelFirst && later.Active() && later.Blocker == nil
+		return isAboutToBeCancelled
+	}
+	return m.Unrelated // A move outside -target is left alone.
 }
 
 // earlierRates returns the throttles that earlier runs have left on brokers, in bytes per second.
@@ -34,19 +38,22 @@ func earlierRates(s *session.Session, job *step.Job) map[temporary.Key]int64 {
 	rates := map[temporary.Key]int64{}
 	for key, record := range s.Recorded.Settings {
 		id, isRate := key.Broker()
+		if !isRate {
+			continue
+		}
 		value := record.Latest()
-		if b := job.Initial.Broker(id); isRate && b != nil && record.IsOurs(key.OwnValue(b.Config)) {
+		if b := job.Initial.Broker(id); b != nil && record.IsOurs(key.OwnValue(b.Config)) {
 			value = key.OwnValue(b.Config) // The journal lacks later adjustments of the rate.
 		}
-		if isRate && value != nil {
+		if value != nil {
 			rates[key] = int64(topicconfig.IntValue(*value))
 		}
 	}
 	return rates
 }
 
-// ownRate is like initialRate, but ignores a value that the broker inherits.
-func ownRate(job *step.Job, key temporary.Key) (rate int64, known bool) {
+// initialOverride is like initialRate, but knows only a rate that is set on the broker itself, and not a default.
+func initialOverride(job *step.Job, key temporary.Key) (rate int64, known bool) {
 	id, _ := key.Broker()
 	rate, known = initialRate(job, key)
 	return rate, known && key.OwnValue(job.Initial.Broker(id).Config) != nil
@@ -67,40 +74,52 @@ func (t *throttles) wasThrottled(m *move) bool {
 	return slices.Contains(entries, "*") || slices.ContainsFunc(m.receivers, isListed)
 }
 
-// rateUse says which copies use a broker's rate: copies that keep an earlier rate (kept), and the run's own (own).
-type rateUse struct{ kept, own bool }
+// rateUse says which copies use a broker's rate.
+type rateUse struct {
+	kept bool // A copy that should keep the rate of an earlier run uses it.
+	own  bool // A copy that follows this run's throttle uses it.
+}
 
 type rateUses map[temporary.Key]rateUse
 
 func (u rateUses) add(key temporary.Key, keepsRate bool) {
-	u[key] = rateUse{kept: u[key].kept || keepsRate, own: u[key].own || !keepsRate}
+	use := u[key]
+	if keepsRate {
+		use.kept = true
+	} else {
+		use.own = true
+	}
+	u[key] = use
 }
 
 // addOwn notes that one of the run's own copies uses a rate.
-func (u rateUses) addOwn(key temporary.Key) { u[key] = rateUse{kept: u[key].kept, own: true} }
+func (u rateUses) addOwn(key temporary.Key) { u.add(key, false) }
 
 // keepEarlierRates resets each wanted rate that only the copies of earlier runs still use. The rate gets its earlier
 // value, or a lower one if this run had to cut the rate because of the write delay.
 func (t *throttles) keepEarlierRates(wanted temporary.Wanted, uses rateUses) {
 	for key, use := range uses {
-		earlier, known := t.earlier[key]
-		if !known { // A run does not record a rate that already has the value it needs.
-			earlier, known = ownRate(t.job, key)
+		rate, known := t.earlier[key]
+		if !known { // The earlier run has recorded nothing if the broker already had the right rate.
+			rate, known = initialOverride(t.job, key)
 		}
 		if !use.kept || !known {
 			continue
 		}
 		if use.own {
-			t.afterCut[key] = t.rates.AfterCut(key)
-			if !t.session.Stopping || isLeftByPause(t.session, t.job, key) {
-				continue // The earlier copies share the run's rate.
+			t.afterCut[key] = t.rates.AfterCut(key) // A cut still applies after this run's copies have ended.
+			if !t.session.Stopping {
+				continue // The earlier copies share this run's rate.
 			}
-			// The run is ending, so the lower of the two rates stays in place.
-			earlier = min(earlier, int64(topicconfig.IntValue(wanted[key].Value)))
+			if isLeftByPause(t.session, t.job, key) {
+				continue // The rate of a pause must not come back.
+			}
+			// Both runs' copies continue unwatched, so the lower of the two rates stays in place.
+			rate = min(rate, int64(topicconfig.IntValue(wanted[key].Value)))
 		}
-		if cut := t.afterCut[key]; cut > 0 {
-			earlier = min(earlier, cut)
+		if rateAfterCut := t.afterCut[key]; rateAfterCut > 0 {
+			rate = min(rate, rateAfterCut)
 		}
-		wanted[key] = temporary.Want{Value: strconv.FormatInt(earlier, 10)}
+		wanted[key] = temporary.Want{Value: strconv.FormatInt(rate, 10)}
 	}
 }

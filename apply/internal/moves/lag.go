@@ -19,16 +19,18 @@ var (
 // Receivers implements step.Placer.
 func (k *Reassign) Receivers(t *step.Task) []state.BrokerID { return k.byTask[t].receivers }
 
-// IsShown implements step.Placer. During and after a move, Kafka lists its target first.
+// IsShown implements step.Placer. During and after a move, Kafka lists the target replicas first. For example,
+// it shows the running move [1 2 3] -> [1 2 4] as [1 2 4 3].
 func (k *Reassign) IsShown(t *step.Task, topic *state.Topic) bool {
 	if int(t.Move.Partition) >= len(topic.Partitions) {
 		return false
 	}
 	replicas := topic.Partitions[t.Move.Partition].Replicas
+	target := t.Move.After
 	if len(k.Receivers(t)) == 0 {
-		return slices.Equal(replicas, t.Move.After)
+		return slices.Equal(replicas, target)
 	}
-	return len(replicas) >= len(t.Move.After) && state.SameSet(replicas[:len(t.Move.After)], t.Move.After)
+	return len(replicas) >= len(target) && state.SameSet(replicas[:len(target)], target)
 }
 
 // IsUrgent implements step.Urgent, for the repair of a partition that refuses writes.

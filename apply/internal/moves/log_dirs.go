@@ -70,8 +70,8 @@ type dirMove struct {
 	writeRate int64
 	// leastLeft is the smallest number of bytes that was left to copy at any reading.
 	leastLeft int64
-	// stuck is set if the move must be cancelled, but Kafka has refused the cancel.
-	stuck *event.Blocker
+	// cancelRefused is set if the move must be cancelled, but Kafka has refused the cancel.
+	cancelRefused *event.Blocker
 }
 
 // dirBroker is the state of all log dir moves on one broker. They share one throttle, so one move can
@@ -165,7 +165,8 @@ func (k *MoveLogDir) Read(tasks []*step.Task) error {
 	ask := map[state.BrokerID][]state.TopicPartition{}
 	for _, t := range tasks {
 		id := t.DirMove.Broker
-		if k.session.View.Alive[id] && !t.Blocked() && !now.Before(k.brokers[id].askAgain) {
+		canAsk := k.session.View.Alive[id] && !now.Before(k.brokers[id].askAgain)
+		if canAsk && !t.Blocked() {
 			ask[id] = append(ask[id], t.Partition())
 		}
 	}
@@ -187,12 +188,11 @@ func (k *MoveLogDir) Read(tasks []*step.Task) error {
 	return k.session.StopReason()
 }
 
-// noteCopied passes the bytes that each broker has copied so far to the throttle's rate control. It passes
-// -1 for a broker that did not answer.
+// noteCopied passes the bytes that each broker has copied so far to the throttle's rate control.
 func (k *MoveLogDir) noteCopied() {
 	copied := map[temporary.Key]int64{}
 	for id, b := range k.brokers {
-		copied[temporary.LogDirRateKey(id)] = -1
+		copied[temporary.LogDirRateKey(id)] = unknownBytes
 		if b.answered {
 			copied[temporary.LogDirRateKey(id)] = b.copied
 		}
@@ -237,6 +237,7 @@ func (k *MoveLogDir) Check(t *step.Task) step.Observation {
 	p := k.session.View.Partition(t.Partition())
 	log := k.disks.Logs[m.replica]
 	to := k.disks.Dir(id, t.DirMove.To)
+	isOfEarlierRun := t.Step == nil
 	switch {
 	case p == nil:
 		return step.TopicMissing
@@ -244,7 +245,7 @@ func (k *MoveLogDir) Check(t *step.Task) step.Observation {
 		return step.Conflict("it is no longer on this broker")
 	case t.Blocked():
 		return step.NotStarted // The log dirs are not read for blocked tasks. Gate waits for a reading.
-	case t.Step == nil && !k.session.View.Alive[id]:
+	case isOfEarlierRun && !k.session.View.Alive[id]:
 		down := event.ClusterBlocker(stallGate, id, "Start it. Its move then continues.", "broker %d is down", id)
 		return step.InProgress(down.LastingIf(k.health.WasDead[id]))
 	case !k.brokers[id].answered:
@@ -252,7 +253,7 @@ func (k *MoveLogDir) Check(t *step.Task) step.Observation {
 	case to == nil || to.Offline:
 		return step.Conflict("log dir %q has failed or was removed", t.DirMove.To)
 	case log.Future == to:
-		blocker := cmp.Or(m.stuck, k.stall(m))
+		blocker := cmp.Or(m.cancelRefused, k.stall(m))
 		k.brokers[id].stalled = cmp.Or(k.brokers[id].stalled, blocker)
 		return step.InProgress(blocker)
 	case log.Future != nil:
@@ -263,7 +264,7 @@ func (k *MoveLogDir) Check(t *step.Task) step.Observation {
 		return step.Conflict("no working log dir has it")
 	case log.Dir.Path != t.DirMove.From:
 		return step.Conflict("it is now in %q, but the plan moves it from %q", log.Dir.Path, t.DirMove.From)
-	case t.DirMove.InFlight: // It was running when the plan was made.
+	case t.DirMove.InFlight: // The move was running when the plan was made, but the replica has stayed where it was.
 		return step.Conflict("%s", k.Info().WhyReverted)
 	}
 	return step.NotStarted
@@ -317,7 +318,8 @@ func (k *MoveLogDir) Gate(t *step.Task) *event.Blocker {
 		return k.health.RunningMove(t.Partition())
 	case to.Cordoned:
 		return event.ClusterBlocker(plans.GateDiskSpace, id, "Remove the cordon, or plan again.", "%s is cordoned", to)
-	case !k.disks.Fits(to, m.size) && len(to.Claims) == 0: // While copies into it run, Admit holds the move back.
+	case !k.disks.Fits(to, m.size) && len(to.Claims) == 0:
+		// While other copies have claims on the log dir, this gate stays open, and Admit holds the move back instead.
 		return k.disks.NoSpace(to, t.Partition(), m.size)
 	}
 	return cmp.Or(
@@ -351,7 +353,8 @@ func (k *MoveLogDir) Admit(ready []*step.Task) (start []*step.Task, err error) {
 		k.markIfTooLong(m, queued[id])
 		lacksSpace[to] = lacksSpace[to] || !k.disks.Fits(to, m.size)
 		isBatchFull := len(inFlight)+len(start) >= k.job.Limits.MaxBatchPartitions
-		if t.Turn == step.TooLong || lacksSpace[to] || isBatchFull || queued[id] >= fullQueue {
+		isBrokerBusy := queued[id] >= fullQueue
+		if t.Turn == step.TooLong || lacksSpace[to] || isBatchFull || isBrokerBusy {
 			continue
 		}
 		k.prepareThrottle(id)
@@ -368,7 +371,8 @@ func (k *MoveLogDir) Admit(ready []*step.Task) (start []*step.Task, err error) {
 // markIfTooLong notes whether a move would end after -max-duration, if it first has to queue for the given time.
 func (k *MoveLogDir) markIfTooLong(m *dirMove, queued time.Duration) {
 	hasDeadline := k.session.TimeLeft() > 0
-	m.SetTurnIf(hasDeadline && queued+k.timeToCopy(m) > k.session.TimeLeft(), step.TooLong)
+	endsIn := queued + k.timeToCopy(m)
+	m.SetTurnIf(hasDeadline && endsIn > k.session.TimeLeft(), step.TooLong)
 	m.NeverFits = m.Turn == step.TooLong && k.timeToCopy(m) > k.session.MaxDuration
 }
 
@@ -413,10 +417,10 @@ func (k *MoveLogDir) whyUnsafe(m *dirMove) string {
 	}
 	// The source log dir grows while retention is stopped. After a cancel, retention can take five minutes
 	// to run again (log.retention.check.interval.ms), so look twice that far ahead.
-	const horizon = 2 * 5 * 60 // This is in seconds.
+	const horizonSeconds = 2 * 5 * 60
 	bytesPerSecond := cmp.Or(k.rateOf(m.replica.Broker), schedule.Unthrottled)
 	secondsLeft := (m.size - log.FutureBytes) / bytesPerSecond
-	growth := m.writeRate * min(secondsLeft, horizon)
+	growth := m.writeRate * min(secondsLeft, horizonSeconds)
 	if log.Dir.Usable.Known && growth > log.Dir.Usable.Bytes {
 		return fmt.Sprintf("%s has only %s free, and would grow by %s while the move stops retention",
 			log.Dir, phrase.Bytes(log.Dir.Usable.Bytes), phrase.Bytes(growth))
@@ -431,7 +435,7 @@ func (k *MoveLogDir) whyUnsafe(m *dirMove) string {
 // move is throttled to almost nothing, and the run stops waiting for it.
 func (k *MoveLogDir) CancelUnsafe() (tried bool, err error) {
 	for _, m := range k.moves {
-		canCancel := k.isOwnInFlight(m) && m.stuck == nil
+		canCancel := k.isOwnInFlight(m) && m.cancelRefused == nil
 		if !canCancel || !k.brokers[m.replica.Broker].answered {
 			continue
 		}
@@ -450,7 +454,7 @@ func (k *MoveLogDir) CancelUnsafe() (tried bool, err error) {
 			m.Fail(why + ", so its move was cancelled")
 		}
 		if len(refused) > 0 {
-			m.stuck = event.PartitionBlocker(plans.GateDiskSpace, m.Partition(), m.replica.Broker,
+			m.cancelRefused = event.PartitionBlocker(plans.GateDiskSpace, m.Partition(), m.replica.Broker,
 				"Act now: the move is throttled to the lowest rate, but not stopped.",
 				"%s, and %s", why, refused[0].Why).LastingIf(true)
 		}
@@ -461,7 +465,7 @@ func (k *MoveLogDir) CancelUnsafe() (tried bool, err error) {
 // throttles returns the throttles that both kinds of move share.
 func (k *MoveLogDir) throttles() *throttles { return k.reassign.throttles }
 
-// rates returns the control of their rates, or nil if the run has no throttle.
+// rates returns the part that chooses each broker's rate, or nil if the run has no throttle.
 func (k *MoveLogDir) rates() *throttle.Rates { return k.throttles().rates }
 
 // limit returns the throttle in bytes per second, or 0 if there is none.
@@ -492,15 +496,15 @@ func (k *MoveLogDir) Temporary(wanted temporary.Wanted) {
 		k.wantRates(wanted)
 	}
 	for _, m := range k.moves {
-		if m.stuck != nil && m.Status == step.Submitted {
+		if m.cancelRefused != nil && m.Status == step.Submitted {
 			// The lowest possible rate almost pauses the move.
 			wanted[temporary.LogDirRateKey(m.replica.Broker)] = temporary.Want{Value: "1"}
 		}
 	}
 }
 
-// takesNewRate reports whether a move of an earlier run gives up its rate, because -throttle replaces that rate, or
-// because only a pause has set it.
+// takesNewRate reports whether a move of an earlier run gives up its rate. It does if -throttle is given, or if the
+// rate is left over from a pause. A move outside -target always keeps its rate.
 func (k *MoveLogDir) takesNewRate(m *dirMove) bool {
 	key := temporary.LogDirRateKey(m.replica.Broker)
 	return !m.Unrelated && (k.job.ThrottleGiven || isLeftByPause(k.session, k.job, key))
@@ -517,7 +521,7 @@ func (k *MoveLogDir) wantRates(wanted temporary.Wanted) {
 		key := temporary.LogDirRateKey(id)
 		willStart := m.Status == step.Pending && m.WillRun(k.session.Stopping)
 		if willStart {
-			uses.addOwn(key) // It queues behind earlier moves, so they get this run's rate.
+			uses.addOwn(key) // This move queues behind those of earlier runs, so these get this run's rate too.
 		}
 		isAboutToStart := willStart && k.brokers[id].throttled
 		runsUnpaused := k.isOwnInFlight(m) && k.session.Pause == nil
@@ -531,6 +535,7 @@ func (k *MoveLogDir) wantRates(wanted temporary.Wanted) {
 		id, _ := key.Broker()
 		b := k.brokers[id]
 		newRate := strconv.FormatInt(bytesPerSecond, 10)
+		// A rate that changed in every round would never be confirmed, and the next move would never start.
 		awaitsConfirmation := hasMoveToStart[id] && k.throttles().isUnconfirmed(key, b.rate, id)
 		if !awaitsConfirmation || isCut(b.rate, newRate) {
 			b.rate = newRate

@@ -164,7 +164,7 @@ func TestWhichThrottleLogDirMovesNeed(t *testing.T) {
 		}
 		f.second.Status = step.Succeeded
 		f.first.Status = c.status
-		f.first.stuck = c.stuck
+		f.first.cancelRefused = c.stuck
 		f.broker.throttled = c.admitted
 		f.first.writeRate = c.produced
 		f.ThrottleGiven = c.flag
@@ -213,7 +213,7 @@ func TestALogDirMoveIntoAFullDiskIsCancelled(t *testing.T) {
 	}{
 		"full":            {func(*dirFixture) {}, true, false},
 		"Kafka refuses":   {func(f *dirFixture) { f.Stub.Answer = KafkaError(kerr.InvalidReplicaAssignment) }, false, true},
-		"already refused": {func(f *dirFixture) { f.first.stuck = &event.Blocker{} }, false, true},
+		"already refused": {func(f *dirFixture) { f.first.cancelRefused = &event.Blocker{} }, false, true},
 		"it just fits":    {func(f *dirFixture) { f.to.Usable.Bytes++ }, false, false},
 		"of another tool": {func(f *dirFixture) { clear(f.Recorded.LogDirMoves) }, false, false},
 		"an old reading":  {func(f *dirFixture) { f.broker.answered = false }, false, false},
@@ -229,7 +229,7 @@ func TestALogDirMoveIntoAFullDiskIsCancelled(t *testing.T) {
 		c.change(f)
 		f.Admitted(f.kind)
 		Expect(t, name, f.first.Status == step.Failed, c.cancelled)
-		Expect(t, name+", stuck", f.first.stuck != nil, c.stuck)
+		Expect(t, name+", stuck", f.first.cancelRefused != nil, c.stuck)
 		if c.cancelled {
 			Expect(t, "claims", len(f.to.Claims), 0)
 			ExpectText(t, "warning", f.Said(event.Warning), "Cancelling")
@@ -390,7 +390,7 @@ func TestAStuckLogDirMoveHoldsBackItsBrokerAlthoughAnotherOneAdvances(t *testing
 	f.Stub.Logs = append(f.Stub.Logs, state.ReplicaSize{TopicPartition: f.second.Partition(), Broker: 1, Dir: "/b", Future: true})
 	f.Advance(time.Second)
 	f.Must(f.kind.Read([]*step.Task{f.first.Task, f.second.Task}))
-	f.first.stuck = &event.Blocker{Gate: "stuck"}
+	f.first.cancelRefused = &event.Blocker{Gate: "stuck"}
 	Expect(t, "the first", GateOf(f.kind.Check(f.first.Task).Blocker), "stuck")
 	Expect(t, "the second", f.kind.Check(f.second.Task), step.InProgress(nil))
 	Expect(t, "the gate of the broker", GateOf(f.kind.Gate(f.second.Task)), "stuck")

@@ -37,10 +37,10 @@ type meter struct {
 	unresponsive map[state.BrokerID]time.Time
 	// measured is when the receiving brokers were last asked.
 	measured time.Time
-	// sized is when the leaders were last asked.
-	sized time.Time
-	// turn is the position among the pending moves at which their next reading begins.
-	turn int
+	// leadersAsked is when the leaders were last asked.
+	leadersAsked time.Time
+	// sampleStart is the index among the pending moves at which the last rotating sample began. See pendingToMeasure.
+	sampleStart int
 
 	// received and sent count the bytes of this run's copies per broker.
 	received, sent map[state.BrokerID]int64
@@ -48,13 +48,16 @@ type meter struct {
 	speeds speeds
 }
 
+// unknownBytes stands for a number of bytes that could not be read. Packages schedule and throttle expect this value.
+const unknownBytes = -1
+
 // copyProgress is the progress of one move. A move has one copy for each new replica.
 type copyProgress struct {
 	// remaining describes the move to package schedule, with only the copies that are not in sync yet.
 	remaining schedule.Move
 	// copies counts all copies, also those that are in sync.
 	copies int
-	// hasFreshSize means that the last reading of the leaders, or a later one, included this move.
+	// hasFreshSize means that the leader was asked for the partition's size in the last regular reading, or since then.
 	hasFreshSize bool
 	// outline is the partition's outline at the time when remaining was computed.
 	outline outline
@@ -95,8 +98,11 @@ type sample struct {
 	bytes int64
 }
 
+// bytesPerCopy returns the size of one complete copy, or 0 if it is unknown.
+func (c *copyProgress) bytesPerCopy() int64 { return max(c.remaining.Bytes, 0) }
+
 // total returns the bytes of all copies, or 0 if the size is unknown.
-func (c *copyProgress) total() int64 { return max(c.remaining.Bytes, 0) * int64(c.copies) }
+func (c *copyProgress) total() int64 { return c.bytesPerCopy() * int64(c.copies) }
 
 // copySize returns how many bytes each copy must receive, given the size of the partition on its leader.
 // With tiered storage, that can be less than the leader has.
@@ -114,8 +120,10 @@ func (c *copyProgress) copySize(ofLeader int64) int64 {
 
 // arrivedPerCopy returns the mean size of the copies that are not in sync yet.
 func (c *copyProgress) arrivedPerCopy() int64 {
-	inSync := int64(c.copies-len(c.remaining.To)) * max(c.remaining.Bytes, 0)
-	return max(c.arrived-inSync, 0) / int64(max(len(c.remaining.To), 1))
+	unfinished := len(c.remaining.To)
+	bytesOfFinished := int64(c.copies-unfinished) * c.bytesPerCopy()
+	bytesOfUnfinished := max(c.arrived-bytesOfFinished, 0)
+	return bytesOfUnfinished / int64(max(unfinished, 1))
 }
 
 const (
@@ -183,16 +191,17 @@ func (m *meter) indices(brokers []state.BrokerID) (out []int32) {
 // cluster the leaders are asked less often than the receivers.
 func (m *meter) measure(often bool) bool {
 	now := m.session.Clock.Now()
-	// The time between two readings grows with the age of the run, from a second to sizesEvery.
-	least := max(min(m.session.Elapsed()/5, sizesEvery), time.Second)
-	if often {
-		least = time.Second
+	minInterval := time.Second
+	if !often {
+		// The time between two readings grows with the age of the run, up to sizesEvery.
+		grown := min(m.session.Elapsed()/5, sizesEvery)
+		minInterval = max(minInterval, grown)
 	}
-	if now.Sub(m.measured) < m.session.Poll.CopiesEvery(least) {
+	if now.Sub(m.measured) < m.session.Poll.CopiesEvery(minInterval) {
 		return false
 	}
 	m.measured = now
-	withLeaders := now.Sub(m.sized) >= max(least, m.session.Poll.Rounds(8))
+	withLeaders := now.Sub(m.leadersAsked) >= max(minInterval, m.session.Poll.Rounds(8))
 	due := lists.Filter(m.queue.front, func(mv *move) bool { return mv.Status == step.Submitted && len(mv.receivers) > 0 })
 	ask := m.receiverQueries()
 	if withLeaders {
@@ -203,7 +212,7 @@ func (m *meter) measure(often bool) bool {
 		return false
 	}
 	if withLeaders {
-		m.sized = now
+		m.leadersAsked = now
 		m.measureTraffic(due, now)
 	}
 	m.updateMoves(due)
@@ -245,14 +254,16 @@ const pendingPerReading = 300
 // size, and a rotating sample of the rest. So a reading costs about the same for a plan of any size.
 func (m *meter) pendingToMeasure() (due []*move) {
 	pending := m.queue.where(func(mv *move) bool { return mv.Status == step.Pending && len(mv.receivers) > 0 })
-	m.turn += pendingPerReading
-	if m.turn >= len(pending) {
-		m.turn = pendingPerReading
+	m.sampleStart += pendingPerReading
+	if m.sampleStart >= len(pending) {
+		m.sampleStart = pendingPerReading // Start over, right after the moves that every reading includes.
 	}
 	for i, mv := range pending {
 		mv.hasFreshSize = false
-		hasTurn := i >= m.turn && i < m.turn+pendingPerReading
-		if i < pendingPerReading || hasTurn || mv.remaining.Bytes < 0 {
+		startsSoon := i < pendingPerReading
+		isInSample := i >= m.sampleStart && i < m.sampleStart+pendingPerReading
+		lacksSize := mv.remaining.Bytes < 0
+		if startsSoon || isInSample || lacksSize {
 			due = append(due, mv)
 		}
 	}
@@ -260,10 +271,10 @@ func (m *meter) pendingToMeasure() (due []*move) {
 }
 
 // measureBeforeStart measures the given moves if the last reading has left them out. A move must not claim disk space
-// based on a size that is hours old. If its leader does not answer, its size becomes unknown.
+// based on a size that is hours old. If a leader does not answer, the partition's size becomes unknown.
 func (m *meter) measureBeforeStart(moves []*move) {
 	stale := lists.Filter(moves, func(mv *move) bool { return !mv.hasFreshSize && len(mv.receivers) > 0 })
-	if len(stale) == 0 || m.sized.IsZero() {
+	if len(stale) == 0 || m.leadersAsked.IsZero() {
 		return
 	}
 	for _, mv := range stale {
@@ -276,47 +287,54 @@ func (m *meter) measureBeforeStart(moves []*move) {
 	m.updateMoves(stale)
 }
 
-// copied returns how many bytes each broker has received and sent in this run, up to the last reading.
-// Received bytes are under the key of the follower throttle, and sent bytes under that of the leader
-// throttle. If the receiver of a copy has not answered, its values and those of the partition's leader are
-// -1, for unknown.
+// copied brings m.received and m.sent up to the last reading, and returns them by throttle. Received bytes are under
+// the key of the follower throttle, and sent bytes under that of the leader throttle. If the receiver of a copy has not
+// answered, both the receiver and the partition's leader get unknownBytes.
 func (m *meter) copied() map[temporary.Key]int64 {
 	var unknown []state.BrokerID
 	for _, mv := range m.queue.front {
 		if mv.Status == step.Pending || mv.isCounted {
 			continue
 		}
-		if mv.counted == nil {
-			mv.counted = map[state.BrokerID]int64{}
-		}
+		m.countNewBytes(mv)
 		for _, id := range mv.receivers {
 			if mv.Status == step.Submitted && m.isUnresponsive(id) {
 				unknown = state.Union(unknown, id, m.session.View.Leader(mv.Partition()))
 			}
-			bytes := mv.onDisk[id]
-			if mv.Status == step.Succeeded {
-				bytes = max(bytes, mv.remaining.Bytes)
-			}
-			if added := bytes - mv.counted[id]; added > 0 && mv.remaining.Source != schedule.None {
-				m.received[id] += added
-				m.sent[m.brokers[mv.remaining.Source]] += added
-			}
-			mv.counted[id] = bytes
-		}
-		if mv.Finished() {
-			mv.isCounted, mv.counted, mv.onDisk = true, nil, nil
 		}
 	}
 	bytes := map[temporary.Key]int64{}
 	for _, id := range m.brokers {
 		received, sent := m.received[id], m.sent[id]
 		if slices.Contains(unknown, id) {
-			received, sent = -1, -1
+			received, sent = unknownBytes, unknownBytes
 		}
 		bytes[temporary.BrokerKey(id, state.FollowerRate)] = received
 		bytes[temporary.BrokerKey(id, state.LeaderRate)] = sent
 	}
 	return bytes
+}
+
+// countNewBytes adds to m.received and m.sent what a move has copied since the last call.
+func (m *meter) countNewBytes(mv *move) {
+	if mv.counted == nil {
+		mv.counted = map[state.BrokerID]int64{}
+	}
+	for _, id := range mv.receivers {
+		bytes := mv.onDisk[id]
+		if mv.Status == step.Succeeded {
+			bytes = max(bytes, mv.remaining.Bytes) // The copy may have finished after the last reading.
+		}
+		if added := bytes - mv.counted[id]; added > 0 && mv.remaining.Source != schedule.None {
+			m.received[id] += added
+			m.sent[m.brokers[mv.remaining.Source]] += added
+		}
+		mv.counted[id] = bytes
+	}
+	if mv.Finished() {
+		mv.isCounted = true
+		mv.counted, mv.onDisk = nil, nil
+	}
 }
 
 // readLogDirs sends the queries, except to brokers that are down or unresponsive. It reports whether it sent any.
@@ -352,17 +370,15 @@ func (m *meter) isUnresponsive(id state.BrokerID) bool { return !m.unresponsive[
 func (m *meter) measureTraffic(moves []*move, now time.Time) {
 	due := lists.Filter(moves, func(mv *move) bool {
 		leader := m.session.View.Leader(mv.Partition())
-		answers := m.session.View.Alive[leader] && !now.Before(m.unresponsive[leader])
+		canAsk := m.session.View.Alive[leader] && !now.Before(m.unresponsive[leader])
 		isCopying := mv.Status == step.Submitted
-		return answers && mv.isDue(now, isCopying)
+		return canAsk && mv.isDue(now, isCopying)
 	})
 	if len(due) == 0 {
 		return
 	}
 	skipsTiered := m.job.Initial.SkipsTiered()
-	// Partitions whose offsets cannot be read are skipped below. If the run must stop, Reassign.Read
-	// notices that.
-	offsets, _ := m.session.Cluster.PartitionOffsets(m.session.ReadCtx, lists.Map(due, func(mv *move) state.OffsetQuery {
+	queries := lists.Map(due, func(mv *move) state.OffsetQuery {
 		t := m.job.Initial.Topic(mv.Topic)
 		return state.OffsetQuery{
 			TopicPartition: mv.Partition(),
@@ -370,7 +386,10 @@ func (m *meter) measureTraffic(moves []*move, now time.Time) {
 			Tiered:         t != nil && t.Tiered(),
 			SkipsTiered:    skipsTiered,
 		}
-	}))
+	})
+	// Partitions whose offsets cannot be read are skipped below. If the run must stop, Reassign.Read
+	// notices that.
+	offsets, _ := m.session.Cluster.PartitionOffsets(m.session.ReadCtx, queries)
 	for _, mv := range due {
 		o, hasOffsets := offsets[mv.Partition()]
 		size, hasSize := m.sizes[mv.Partition()]
@@ -435,7 +454,7 @@ func outlineOf(p *state.Partition) outline {
 // remainingOf describes what a move still has to copy, for package schedule.
 func (m *meter) remainingOf(mv *move, p *state.Partition) schedule.Move {
 	c := schedule.Move{
-		Bytes:     -1,
+		Bytes:     unknownBytes,
 		Source:    schedule.None,
 		WriteRate: mv.writeRate,
 		To:        m.indices(state.Without(mv.receivers, p.ISR)),
@@ -471,7 +490,7 @@ func (m *meter) updateCopies(mv *move, p *state.Partition) {
 	mv.arrived = 0
 	if mv.onDisk == nil {
 		if mv.Status == step.Pending {
-			return // Most moves of a large plan are pending, and these maps would double their size.
+			return // Most moves of a large plan are pending, and a map for each would double their memory.
 		}
 		mv.onDisk = map[state.BrokerID]int64{}
 	}
@@ -484,7 +503,7 @@ func (m *meter) updateCopies(mv *move, p *state.Partition) {
 		mv.onDisk[id] = copied
 		if inSync {
 			mv.joined = state.Union(mv.joined, id)
-			mv.arrived += max(mv.remaining.Bytes, 0) + 1 // The extra byte makes joining the ISR count as progress.
+			mv.arrived += mv.bytesPerCopy() + 1 // The extra byte makes joining the ISR count as progress.
 		} else {
 			mv.arrived += copied
 		}
@@ -519,7 +538,8 @@ func (m *meter) stall(mv *move, p *state.Partition) *event.Blocker {
 	}
 	mv.noteBacklog(now, max(backlogWindow, m.session.Poll.Rounds(16)))
 	standsStill := now.Sub(mv.advanced) >= timeout
-	neverCatchesUp := mv.fallsBehind() && now.Sub(mv.behindSince) >= 2*max(timeout, 4*trafficWindow)
+	catchUpTimeout := 2 * max(timeout, 4*trafficWindow)
+	neverCatchesUp := mv.fallsBehind() && now.Sub(mv.behindSince) >= catchUpTimeout
 	stalled := standsStill || neverCatchesUp
 	if m.job.Limits.StallTimeout == 0 || !stalled {
 		return nil
@@ -536,7 +556,7 @@ func (m *meter) explainStall(mv *move, p *state.Partition, standsStill bool) *ev
 		"its copy does not catch up with the leader")
 	added := state.Without(p.Adding, p.Removing)
 	silent := lists.Filter(added, m.isUnresponsive)
-	waiting := lists.Filter(added, func(id state.BrokerID) bool {
+	cannotStart := lists.Filter(added, func(id state.BrokerID) bool {
 		was := m.job.Initial.Partition(mv.Partition())
 		if was == nil || m.sizes[mv.Partition()] != 0 {
 			return false
@@ -554,9 +574,10 @@ func (m *meter) explainStall(mv *move, p *state.Partition, standsStill bool) *ev
 	case len(silent) > 0:
 		blocker = event.ClusterBlocker(stallGate, silent[0], "Check that it answers, or raise stall_timeout.",
 			"broker %d does not report the progress of its copies", silent[0])
-	case len(waiting) > 0:
-		blocker = event.PartitionBlocker(stallGate, mv.Partition(), waiting[0], state.StartCopyAdvice(waiting[0]),
-			"all of its records are in tiered storage, and broker %d waits for a local one", waiting[0])
+	case len(cannotStart) > 0:
+		id := cannotStart[0]
+		blocker = event.PartitionBlocker(stallGate, mv.Partition(), id, state.StartCopyAdvice(id),
+			"all of its records are in tiered storage, and broker %d waits for a local one", id)
 	case standsStill:
 		blocker.Why = fmt.Sprintf("its copy has made no progress for %s", phrase.Round(m.session.View.At.Sub(mv.advanced)))
 	}
@@ -569,15 +590,17 @@ func (c *copyProgress) noteBacklog(now time.Time, every time.Duration) {
 	if now.Sub(c.backlog.at) < every {
 		return
 	}
+	previous := c.backlog
 	backlog := c.total() - c.arrived
+	isFirstSample := previous.at.IsZero()
+	hasRecovered := c.fallsBehind() && backlog < c.leastBacklog
+	stopsShrinking := !c.fallsBehind() && backlog >= previous.bytes
 	switch {
-	case c.backlog.at.IsZero(), backlog <= 0:
+	case isFirstSample, backlog <= 0, hasRecovered:
 		c.behindSince = time.Time{}
-	case c.fallsBehind() && backlog < c.leastBacklog:
-		c.behindSince = time.Time{}
-	case !c.fallsBehind() && backlog >= c.backlog.bytes:
-		c.behindSince = c.backlog.at
-		c.leastBacklog = c.backlog.bytes
+	case stopsShrinking:
+		c.behindSince = previous.at
+		c.leastBacklog = previous.bytes
 	}
 	c.backlog = sample{now, backlog}
 }
@@ -588,7 +611,8 @@ func (c *copyProgress) fallsBehind() bool { return !c.behindSince.IsZero() }
 // warnOfBacklogs warns of the moves that fall behind their producers, once per move.
 func (m *meter) warnOfBacklogs() {
 	behind := lists.Filter(m.queue.front, func(mv *move) bool {
-		return mv.Status == step.Submitted && mv.fallsBehind() && mv.writeRate > 0 && !mv.warned
+		trailsProducers := mv.fallsBehind() && mv.writeRate > 0
+		return mv.Status == step.Submitted && trailsProducers && !mv.warned
 	})
 	if len(behind) == 0 {
 		return

@@ -10,13 +10,16 @@ import (
 	"ballast/state"
 )
 
-// This file says when the partitions that a run repairs accept writes again.
+// This file reports the end of an outage: the moment at which all repaired partitions accept writes again.
+
+// isReplacedOrUnrelated reports whether m is a move of an earlier run that the plan replaces, or -target excludes.
+func (m *move) isReplacedOrUnrelated() bool { return m.later != nil || m.Unrelated }
 
 // findOutage returns the partitions that refuse writes with acks=all, and that accept them after their moves.
 func (k *Reassign) findOutage() (partitions []state.TopicPartition) {
 	view := k.session.View
 	for m := range k.queue.all() {
-		if m.later != nil || m.Unrelated || !restoresWrites(k.session, k.job, *m.Move) {
+		if m.isReplacedOrUnrelated() || !restoresWrites(k.session, k.job, *m.Move) {
 			continue
 		}
 		online := view.Online(view.Partition(m.Partition()), m.Move.After)
@@ -73,11 +76,11 @@ func (k *Reassign) allAcceptWrites() bool {
 func (k *Reassign) copiesLeft() (copies int) {
 	for m := range k.queue.all() {
 		p := k.session.View.Partition(m.Partition())
-		if p == nil || m.Finished() || m.later != nil || m.Unrelated {
+		if p == nil || m.Finished() || m.isReplacedOrUnrelated() {
 			continue
 		}
 		planned := m.Move
-		if m.whole != nil {
+		if m.whole != nil { // m.Move is only the first of two stages.
 			planned = m.whole
 		}
 		added := state.Without(planned.After, m.sources)

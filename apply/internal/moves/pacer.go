@@ -29,17 +29,18 @@ type pacer struct {
 	throttles *throttles
 	// monitor measures the write delay. It is nil if the run uses the fixed throttle.
 	monitor *delay.Monitor
-	// began is true once the pacer has tried to measure the baseline.
-	began bool
+	// triedBaseline is true once the pacer has tried to measure the baseline.
+	triedBaseline bool
 
 	// writeDelay is the report for the run's result. It is nil until producers were measured during a
 	// copy.
 	writeDelay *throttle.Report
 	// delay is the latest write delay of the slowest broker in seconds, or nil if it is unknown.
-	delay    *float64
+	delay *float64
+	// measured is when the last measurement succeeded, or was skipped because nothing was copying.
 	measured time.Time
-	// unmeasured is true if the run has warned that the measurements are failing.
-	unmeasured bool
+	// warnedOfFailures is true if the run has warned that the measurements are failing.
+	warnedOfFailures bool
 	// atLowest lists the brokers that the run has warned of, because they stay at the lowest rate.
 	atLowest []state.BrokerID
 	// recorded is when the pace was last written to the journal.
@@ -60,11 +61,17 @@ const (
 // earlier run does neither.
 func (p *pacer) measure() {
 	rates := p.throttles.rates
-	switch {
-	case rates == nil, p.job.Limits.MaxWriteDelay == 0: // There is no rate to adapt, or no limit to adapt it to.
-	case !p.began:
+	if rates == nil || p.job.Limits.MaxWriteDelay == 0 {
+		return // There is no rate to adapt, or no limit to adapt it to.
+	}
+	if !p.triedBaseline {
 		p.measureBaseline(rates)
-	case p.monitor != nil && p.monitor.Due() && p.session.Clock.Now().Sub(p.measured) >= p.session.Poll.Interval:
+		return
+	}
+	if p.monitor == nil {
+		return
+	}
+	if p.monitor.Due() && p.session.Clock.Now().Sub(p.measured) >= p.session.Poll.Interval {
 		p.steer(rates)
 	}
 }
@@ -78,7 +85,7 @@ func (p *pacer) measureBaseline(rates *throttle.Rates) {
 	planned := p.brokersOf(
 		p.queue.where(func(m *move) bool { return isPlanned(m.Task) && len(m.receivers) > 0 }),
 		lists.Filter(p.dirMoves, func(m *dirMove) bool { return isPlanned(m.Task) }))
-	p.began = true
+	p.triedBaseline = true
 	if len(planned) == 0 {
 		return
 	}
@@ -104,10 +111,11 @@ func (p *pacer) measureBaseline(rates *throttle.Rates) {
 	}
 }
 
+// steer measures the write delay of the brokers that copy, and lets rates adapt to it.
 func (p *pacer) steer(rates *throttle.Rates) {
-	copying := p.brokersOf(
-		lists.Filter(p.queue.front, func(m *move) bool { return p.throttles.listed[m] != nil && !p.throttles.keepsRate(m) }),
-		lists.Filter(p.dirMoves, func(m *dirMove) bool { return m.Status == step.Submitted }))
+	usesRates := func(m *move) bool { return p.throttles.listed[m] != nil && !p.throttles.keepsRate(m) }
+	isRunning := func(m *dirMove) bool { return m.Status == step.Submitted }
+	copying := p.brokersOf(lists.Filter(p.queue.front, usesRates), lists.Filter(p.dirMoves, isRunning))
 	if len(copying) == 0 {
 		p.atLowest = nil
 		p.measured = p.session.Clock.Now()
@@ -117,8 +125,9 @@ func (p *pacer) steer(rates *throttle.Rates) {
 	now := p.session.Clock.Now()
 	if err != nil {
 		p.delay = nil
-		if !p.unmeasured && now.Sub(p.measured) >= unmeasuredAfter && p.session.StopReason() == nil {
-			p.unmeasured = true
+		keepsFailing := now.Sub(p.measured) >= unmeasuredAfter
+		if keepsFailing && !p.warnedOfFailures && p.session.StopReason() == nil {
+			p.warnedOfFailures = true
 			p.session.Warn("The rates do not change while the write delay cannot be measured: %v", err)
 		}
 		return
@@ -127,7 +136,7 @@ func (p *pacer) steer(rates *throttle.Rates) {
 	p.report(readings, now.Sub(p.measured))
 	p.warnOfLowestRate(rates, now)
 	p.measured = now
-	p.unmeasured = false
+	p.warnedOfFailures = false
 }
 
 // warnOfLowestRate warns of the brokers that have been at the lowest rate for lowestRateFor. It warns of a
@@ -198,7 +207,8 @@ func (p *pacer) pace() throttle.Pace {
 	if p.throttles.rates != nil {
 		pace.LimitedBy, pace.Slowed = p.throttles.rates.Limit(p.session.Clock.Now())
 	}
-	if blocker != nil && !anyReady && pace.LimitedBy != throttle.ByProducers {
+	waitsAtGate := blocker != nil && !anyReady
+	if waitsAtGate && pace.LimitedBy != throttle.ByProducers {
 		pace.LimitedBy = throttle.ByGate
 		pace.Gate = blocker.Gate
 	}

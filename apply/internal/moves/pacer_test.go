@@ -180,7 +180,7 @@ func TestEachLongFailureOfMeasurementsIsReportedOnce(t *testing.T) {
 			Expect(t, "delay", f.pacer.pace().WriteDelay, nil)
 		}
 	}
-	f.pacer.unmeasured, f.MaxDuration = false, 1
+	f.pacer.warnedOfFailures, f.MaxDuration = false, 1
 	f.measureAfter(time.Minute)
 	ExpectText(t, "at a stop", f.Said(event.Warning), "")
 }

@@ -21,7 +21,8 @@ func pauseBlocker(s *session.Session) *event.Blocker {
 		With(diag.Remedy{Purpose: "To end the pause", Command: phrase.UnpauseCommand}).LastingIf(true)
 }
 
-// GateWithPause returns what a pending task must wait for, or nil. The argument gate is its kind's Gate method.
+// GateWithPause returns what a pending task must wait for, or nil. The argument gate is the method Gate of the
+// task's kind.
 func GateWithPause(
 	s *session.Session, job *step.Job, t *step.Task, gate func(*step.Task) *event.Blocker,
 ) *event.Blocker {
@@ -35,7 +36,9 @@ func GateWithPause(
 	if blocker == nil || !blocker.AwaitsMove {
 		return blocker
 	}
-	if isSlowed(s, job, state.TopicPartition{Topic: blocker.Topic, Partition: blocker.Partition}) {
+	// If the task waits for a move that the pause slows, then it really waits for the end of the pause.
+	awaited := state.TopicPartition{Topic: blocker.Topic, Partition: blocker.Partition}
+	if isSlowed(s, job, awaited) {
 		return pauseBlocker(s)
 	}
 	return blocker
@@ -53,19 +56,21 @@ func SlowedByPause(s *session.Session, job *step.Job, t *step.Task) *event.Block
 	return nil
 }
 
+// isHeldBack reports whether a pending task must not start during a pause.
 func isHeldBack(s *session.Session, job *step.Job, t *step.Task) bool {
 	if t.Move == nil {
 		return t.DirMove != nil
 	}
 	if t.Step.Kind == plans.Demote && job.Assignment(t.Partition()).Handover {
-		return true // It only prepares a copy.
+		return true // This demotion only chooses the sender of a copy, and the copy is held back.
 	}
 	p := s.View.Partition(t.Partition())
 	present := p.Replicas
-	if t.Step.Kind == plans.Reassign && job.Assignment(t.Partition()).Origin != nil {
-		present = state.Without(p.Replicas, p.Adding) // The takeover would copy these again.
+	cancelsEarlierMove := t.Step.Kind == plans.Reassign && job.Assignment(t.Partition()).Origin != nil
+	if cancelsEarlierMove {
+		present = state.Without(p.Replicas, p.Adding) // The cancel drops the replicas that are being added.
 	}
-	if state.CountWithout(t.Move.After, present) > 0 {
+	if copiesData := state.CountWithout(t.Move.After, present) > 0; copiesData {
 		return !restoresWrites(s, job, *t.Move)
 	}
 	return balancesLeader(job, t.Partition())
@@ -88,14 +93,16 @@ func minISRDuringMoves(job *step.Job, name string) int {
 }
 
 // balancesLeader reports whether the plan changes a partition's replica order or leader only for balance, and not for a
-// demotion, a pin or a merged change. Such a change could hand leaders back to a broker that somebody has demoted from
-// another checkout of the files.
+// demotion, for pinned replicas or for a merged change. The end of a demotion counts as balancing. A pause holds
+// balancing back, because it could give leaders to a broker that somebody has demoted from another checkout.
 func balancesLeader(job *step.Job, tp state.TopicPartition) bool {
 	a := job.Assignment(tp)
+	keepsBrokers := a.After != nil && state.SameSet(a.Before, a.After)
+	isCausedByBrokerBlock := slices.ContainsFunc(a.Causes, plans.Address.IsBroker)
 	switch {
 	case a.EndsDemotion():
 		return true
-	case a.After == nil, !state.SameSet(a.Before, a.After), slices.ContainsFunc(a.Causes, plans.Address.IsBroker):
+	case !keepsBrokers, isCausedByBrokerBlock:
 		return false
 	case slices.Contains(a.Causes, plans.BalanceAddress):
 		return true
@@ -111,9 +118,9 @@ func isSlowed(s *session.Session, job *step.Job, tp state.TopicPartition) bool {
 
 // ownReceivers returns the new replicas of ballast's move of a partition that are not in sync yet.
 func ownReceivers(s *session.Session, tp state.TopicPartition) []state.BrokerID {
-	p := s.View.Partition(tp)
-	if p == nil || !p.InFlight() || !s.Recorded.OwnsMove(tp, p.Target()) {
+	if !s.OwnsMove(tp) {
 		return nil
 	}
+	p := s.View.Partition(tp)
 	return state.Without(p.Adding, p.ISR)
 }

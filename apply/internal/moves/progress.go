@@ -34,10 +34,10 @@ type progressReporter struct {
 	queue    *queue
 	dirMoves []*dirMove
 
-	reported     time.Time
-	reportedDone int
-	rate         float64  // This is the last event's bytes per second, or 0 while nothing moves.
-	samples      []sample // These are the copied bytes over the last rateWindow.
+	reported     time.Time // This is when report last counted the moves.
+	reportedDone int       // This is the number of finished moves in the last event.
+	rate         float64   // This is the last event's bytes per second, or 0 while nothing moves.
+	samples      []sample  // These are the copied bytes over the last rateWindow.
 	// adopted has the moves that were running at the first report, until their bytes are measured. Bytes that were
 	// copied before this run must not count toward its rate.
 	adopted       []*move
@@ -61,13 +61,10 @@ func (pr *progressReporter) report(s *session.Session, pace throttle.Pace) {
 	for _, m := range pr.dirMoves {
 		addProgress(&p, m.Status, m.size, m.arrived)
 	}
-	if pr.reported.IsZero() {
-		pr.adopted = slices.Clone(pr.queue.front)
-	}
-	pr.adopted = slices.DeleteFunc(pr.adopted, func(m *move) bool { return m.Status != step.Submitted || m.onDisk != nil })
+	pr.updateAdopted()
 	pr.reported = now
 	pr.rate = 0
-	p.Left = -1
+	p.Left = -1 // The time left is unknown until there is a rate.
 	p.Elapsed = s.Elapsed().Seconds()
 	if p.InFlight == 0 && p.MovesDone == pr.reportedDone {
 		return
@@ -82,6 +79,17 @@ func (pr *progressReporter) report(s *session.Session, pace throttle.Pace) {
 	s.Emit(event.Event{Kind: event.Progressed, Progress: &p, Message: pr.describe(&p)})
 }
 
+// updateAdopted fills pr.adopted before the first report, and keeps only the running moves that are not measured yet.
+func (pr *progressReporter) updateAdopted() {
+	if pr.reported.IsZero() {
+		pr.adopted = slices.Clone(pr.queue.front)
+	}
+	pr.adopted = slices.DeleteFunc(pr.adopted, func(m *move) bool {
+		isMeasured := m.onDisk != nil
+		return m.Status != step.Submitted || isMeasured
+	})
+}
+
 // addSample adds a sample of the copied bytes. It drops the samples that are older than rateWindow, or that lack the
 // bytes of an adopted move.
 func (pr *progressReporter) addSample(latest sample) {
@@ -90,6 +98,7 @@ func (pr *progressReporter) addSample(latest sample) {
 	}
 	pr.wasUnmeasured = len(pr.adopted) > 0
 	pr.samples = append(pr.samples, latest)
+	// The oldest sample goes only if the others still span rateWindow.
 	for len(pr.samples) > 2 && latest.at.Sub(pr.samples[1].at) >= rateWindow {
 		pr.samples = pr.samples[1:]
 	}

@@ -55,19 +55,25 @@ func (q *queue) sort() {
 	slices.SortStableFunc(q.front, func(a, b *move) int { return schedule.Compare(&a.remaining, &b.remaining) })
 }
 
-// setAside moves candidates to the back if they are unlikely to start soon. The front keeps the chosen moves, the first
-// moves of the plan and of each receiver, and the smallest moves, which can start out of order.
+// setAside puts candidates into the back if they are unlikely to start soon. The candidates must be in the order in
+// which they should start. The chosen moves always stay in the front.
 func (q *queue) setAside(candidates, chosen []*move) {
-	const first, firstOfReceiver, smallest = 3000, 20, 1000
+	const (
+		keptFirst       = 3000
+		keptLast        = 1000 // The last candidates are the smallest, which can start out of order.
+		keptPerReceiver = 20
+	)
 	isChosen := lists.Set(chosen)
 	queued := map[state.BrokerID]int{}
 	for i, m := range candidates {
-		isInMiddle := i >= first && i < len(candidates)-smallest
+		isInMiddle := i >= keptFirst && i < len(candidates)-keptLast
 		isUntouched := m.Turn == step.Next && !m.Ours && !isChosen[m]
 		isFar := isInMiddle && isUntouched
 		for _, id := range m.receivers {
 			queued[id]++
-			isFar = isFar && queued[id] > firstOfReceiver
+			if queued[id] <= keptPerReceiver {
+				isFar = false
+			}
 		}
 		if isFar {
 			m.Turn = step.FarBack

@@ -44,7 +44,7 @@ type Reassign struct {
 	byTask map[*step.Task]*move
 	// adopted lists the tasks whose moves were found already in progress, until Ended has reported them.
 	adopted []*step.Task
-	// intoFailedDir has the moves that the run has reported, because the log dir of a receiver has failed.
+	// intoFailedDir marks the moves that are known to copy into a failed log dir, so that each gets only one warning.
 	intoFailedDir map[*move]bool
 	// outage has the result of findOutage, until the run has reported that these partitions accept writes.
 	outage []state.TopicPartition
@@ -89,11 +89,12 @@ type move struct {
 	sources []state.BrokerID
 	// planned has the facts about the move's urgency that only the plan knows.
 	planned schedule.Need
-	// diskTurn is the move's position in the order in which copies get disk space. See plans.Assignment.DiskTurn.
+	// diskTurn is the move's position in the order in which copies get disk space. It is 0 if no space is kept for
+	// the move. See plans.Assignment.DiskTurn.
 	diskTurn int
 
-	// earlier and later link a planned move with another move of its partition that an earlier run has
-	// started. See takeover.go.
+	// A partition can have two moves: one that an earlier run has started, and one from this run's plan. The planned
+	// move then points to the other as earlier, and that move points back as later. See takeover.go.
 	earlier, later *move
 	// replacement says how this move replaces the earlier move. It is set only while the earlier move runs.
 	replacement plans.Replacement
@@ -160,6 +161,13 @@ func (k *Reassign) Tasks(steps []*plans.Step) []*step.Task {
 			earlier.later, later.earlier = later, earlier
 		}
 	}
+	k.createParts()
+	k.outage = k.findOutage()
+	return tasks
+}
+
+// createParts creates the parts of Reassign. The queue must already have all moves.
+func (k *Reassign) createParts() {
 	k.meter = newMeter(k.session, k.job, k.disks, k.queue)
 	k.throttles = newThrottles(k.session, k.job, k.settings, k.rateFactors, k.queue)
 	k.window = &window{
@@ -173,8 +181,6 @@ func (k *Reassign) Tasks(steps []*plans.Step) []*step.Task {
 	k.progress = &progressReporter{queue: k.queue}
 	k.space = newSpaceGuard(k.session, k.job, k.health, k.disks, k.meter)
 	k.writes = newWriteGuard(k.session, k.job, k.settings)
-	k.outage = k.findOutage()
-	return tasks
 }
 
 // includeDirMoves makes the pacer and the progress reports cover moves between log dirs too. Call it after Tasks.
@@ -222,8 +228,8 @@ func (k *Reassign) hasArrived(t *step.Task, p *state.Partition) bool {
 // Read measures the copies and the write delay, and rechecks the moves that the write guard has blocked.
 func (k *Reassign) Read([]*step.Task) error {
 	rates := k.throttles.rates
-	isGated := rates != nil && rates.Gated() // The control of such rates needs frequent readings.
-	hasMeasured := k.meter.measure(isGated)
+	needsFrequentReadings := rates != nil && rates.Gated() // The write delay is limiting a rate.
+	hasMeasured := k.meter.measure(needsFrequentReadings)
 	if hasMeasured && rates != nil {
 		rates.NoteCopied(k.meter.measured, k.meter.copied())
 	}
@@ -234,10 +240,11 @@ func (k *Reassign) Read([]*step.Task) error {
 	return k.writes.refresh()
 }
 
+// Check implements step.Kind. It also brings the move's stage and its takeover of an earlier move up to date.
 func (k *Reassign) Check(t *step.Task) step.Observation {
 	m := k.byTask[t]
 	if k.queue.isInBack[m] {
-		k.queue.bringBack()
+		k.queue.bringBack() // The loop gets to such a move only when it checks all tasks.
 	}
 	p := k.session.View.Partition(t.Partition())
 	k.followStage(m, p)
@@ -257,7 +264,8 @@ func (k *Reassign) Check(t *step.Task) step.Observation {
 	case k.hasArrived(t, p):
 		k.completeRetarget(m, p)
 		behind := k.session.View.CatchingUp(p)
-		if len(behind) > 0 && t.Status == step.Submitted && !t.Move.OnlyReordersFollowers() {
+		mustBeInSync := t.Status == step.Submitted && !t.Move.OnlyReordersFollowers()
+		if mustBeInSync && len(behind) > 0 {
 			return step.InProgress(event.PartitionBlocker(plans.GateInSync, t.Partition(), behind[0], event.WaitForReplica,
 				"its replica on broker %d is not in sync yet", behind[0]))
 		}
@@ -269,7 +277,7 @@ func (k *Reassign) Check(t *step.Task) step.Observation {
 		return step.NotStarted // If another move is in progress, Gate waits for it.
 	case t.Status == step.Submitted:
 		return step.NotStarted // A broker that is behind can show any earlier replicas.
-	case slices.Equal(t.Move.Before, t.Move.After):
+	case slices.Equal(t.Move.Before, t.Move.After): // The task only waits for a move to end.
 		return step.Conflict("its move to %v was in progress when the plan was made, and was cancelled since", t.Move.After)
 	}
 	return step.Conflict("its replicas are now %v, but the plan changes them from %v to %v",
@@ -297,11 +305,14 @@ func (k *Reassign) Ended(tasks []*step.Task) error {
 	}
 	var arrived, lost []plans.Move
 	for _, t := range tasks {
-		switch {
-		case !startedByBallast(k.session, t), k.sharesRecord(k.byTask[t]): // It has no record of its own to close.
-		case t.Status == step.Succeeded && t.Step != nil:
+		hasOwnRecord := startedByBallast(k.session, t) && !k.sharesRecord(k.byTask[t])
+		if !hasOwnRecord {
+			continue
+		}
+		// For the journal, a move is lost if it ends without completing a task of this plan.
+		if t.Status == step.Succeeded && t.Step != nil {
 			arrived = append(arrived, k.session.Recorded.Moves[t.Partition()])
-		default:
+		} else {
 			lost = append(lost, k.session.Recorded.Moves[t.Partition()])
 		}
 	}
@@ -320,13 +331,13 @@ func (k *Reassign) Ended(tasks []*step.Task) error {
 	return k.session.RecordLost(lost)
 }
 
-// Gate returns the blocker of the first gate that is closed for a move, or nil.
+// Gate returns the blocker of the first gate that is closed for a move, or nil. It also sets the move's Turn.
 func (k *Reassign) Gate(t *step.Task) *event.Blocker {
 	m := k.byTask[t]
 	m.Turn = step.Next
 	if m.replacement == plans.FinishFirst {
 		m.Turn = step.AwaitsMove
-		// While the earlier move advances, Admit holds this one back, without starting gate_timeout.
+		// The earlier move has no blocker while it advances. Only the turn then holds m back, which has no timeout.
 		return m.earlier.Blocker
 	}
 	if blocker := cmp.Or(k.stuckMoveGate(m), k.health.MoveGate(k.submitted(m))); blocker != nil {
@@ -341,14 +352,14 @@ func (k *Reassign) spaceGate(m *move) *event.Blocker {
 	_, fits, blocker := k.space.targets(m)
 	m.SetTurnIf(!fits, step.AwaitsSpace)
 	if blocker != nil && m.Postponed {
-		m.diskTurn = 0 // Otherwise the later copies would wait for it again after each batch.
+		m.diskTurn = 0 // Stop keeping space for this move, or later copies would wait for it again after each batch.
 	}
 	// A move with a disk turn may need space that a queued move will free, so it waits while any move advances.
 	awaitsOthers := m.diskTurn > 0 && k.window.isAdvancing()
-	if blocker != nil && !awaitsOthers && !k.window.willChangeSpace(blocker.Broker) {
-		return blocker
+	if blocker == nil || awaitsOthers || k.window.willChangeSpace(blocker.Broker) {
+		return nil
 	}
-	return nil
+	return blocker
 }
 
 // Admit returns the moves that fit into the limits on concurrent moves, and whose temporary settings are
@@ -357,16 +368,7 @@ func (k *Reassign) spaceGate(m *move) *event.Blocker {
 func (k *Reassign) Admit(ready []*step.Task) ([]*step.Task, error) {
 	k.meter.followMetadata()
 	k.throttles.followSignal()
-	isReady := lists.Set(ready)
-	candidates := lists.Filter(k.queue.front, func(m *move) bool { return isReady[m.Task] && m.Turn == step.Next })
-	// Moves that were chosen in an earlier round, and are waiting for their throttle, go before others of
-	// the same urgency.
-	isNext := func(m *move) bool { return k.throttles.next[m] }
-	chosenEarlier := lists.Filter(candidates, isNext)
-	others := slices.DeleteFunc(candidates, isNext)
-	candidates = slices.Concat(chosenEarlier, others)
-	mostUrgentFirst := func(a, b *move) int { return cmp.Compare(b.remaining.Urgency(), a.remaining.Urgency()) }
-	slices.SortStableFunc(candidates, mostUrgentFirst)
+	candidates := k.candidatesInOrder(ready)
 	chosen := k.window.choose(candidates)
 	k.queue.setAside(candidates, chosen)
 	k.meter.measureBeforeStart(chosen)
@@ -377,14 +379,15 @@ func (k *Reassign) Admit(ready []*step.Task) ([]*step.Task, error) {
 
 	chosen = lists.Filter(chosen, k.throttles.inPlace)
 	chosen, err := k.writes.confirm(chosen)
+	if err != nil {
+		return nil, err
+	}
 	replacing := lists.Filter(chosen, func(m *move) bool { return m.replacement == plans.CancelFirst })
 	if len(replacing) > 0 {
 		// All chosen moves start in the next round, after the gates have seen the result of the cancel.
 		return nil, k.cancelEarlier(replacing)
 	}
-	if err == nil {
-		chosen, err = k.space.reserve(chosen)
-	}
+	chosen, err = k.space.reserve(chosen)
 	k.throttles.warnOfUnconfirmed(chosen)
 	for _, m := range chosen {
 		if m.remaining.NewLeader {
@@ -394,7 +397,25 @@ func (k *Reassign) Admit(ready []*step.Task) ([]*step.Task, error) {
 	return lists.Map(chosen, func(m *move) *step.Task { return m.Task }), err
 }
 
-// submitted returns the move with Before set to the replicas that it really starts from, which a cancel restores.
+// candidatesInOrder returns the moves of the ready tasks that wait for nothing else, the most urgent first. Moves that
+// were chosen in an earlier round, and are waiting for their throttle, go before others of the same urgency.
+func (k *Reassign) candidatesInOrder(ready []*step.Task) []*move {
+	isReady := lists.Set(ready)
+	candidates := lists.Filter(k.queue.front, func(m *move) bool { return isReady[m.Task] && m.Turn == step.Next })
+	wasChosen := func(m *move) bool { return k.throttles.next[m] }
+	chosenEarlier := lists.Filter(candidates, wasChosen)
+	others := slices.DeleteFunc(candidates, wasChosen)
+	candidates = slices.Concat(chosenEarlier, others)
+	slices.SortStableFunc(candidates, mostUrgentFirst)
+	return candidates
+}
+
+func mostUrgentFirst(a, b *move) int {
+	return cmp.Compare(b.remaining.Urgency(), a.remaining.Urgency())
+}
+
+// submitted returns a move as the journal records it on submission. Its Before has the replicas that the move really
+// starts from, so that a cancel can restore them. They differ from the plan's after a demotion or a takeover.
 func (k *Reassign) submitted(m *move) plans.Move {
 	out := *m.Move
 	out.Before = m.sources
@@ -428,14 +449,14 @@ func (k *Reassign) Temporary(wanted temporary.Wanted) {
 }
 
 // CancelUnsafe cancels the moves that would fill a disk. If there are none, it cancels the moves that are
-// stuck. It reports whether it has tried to cancel any.
+// unable to finish. It reports whether it has tried to cancel any.
 func (k *Reassign) CancelUnsafe() (bool, error) {
 	reasons, err := k.space.findUnsafe(k.throttles.ceiling())
 	if err != nil {
 		return false, err
 	}
 	if len(reasons) == 0 {
-		return k.cancelStuck()
+		return k.cancelUnableToFinish()
 	}
 	unsafe := lists.Filter(k.queue.front, func(m *move) bool { return reasons[m] != "" })
 	for _, m := range unsafe {
@@ -454,11 +475,11 @@ func (k *Reassign) CancelUnsafe() (bool, error) {
 	return true, k.cancel(unsafe, reasons)
 }
 
-// cancelStuck cancels ballast's moves into a failed log dir. If on_failed_gate asks for it, it also
+// cancelUnableToFinish cancels ballast's moves into a failed log dir. If on_failed_gate asks for it, it also
 // cancels those that have stalled. It keeps any move whose cancel would stop producers. It reports whether
 // it has tried to cancel any.
-func (k *Reassign) cancelStuck() (bool, error) {
-	var stuck []*move
+func (k *Reassign) cancelUnableToFinish() (bool, error) {
+	var candidates []*move
 	reasons := map[*move]string{}
 	for _, m := range lists.Filter(k.queue.front, func(m *move) bool { return startedByBallast(k.session, m.Task) }) {
 		dir := k.space.failedTarget(m)
@@ -474,19 +495,19 @@ func (k *Reassign) cancelStuck() (bool, error) {
 		default:
 			continue
 		}
-		stuck = append(stuck, m)
+		candidates = append(candidates, m)
 	}
-	if len(stuck) == 0 {
+	if len(candidates) == 0 {
 		return false, nil
 	}
-	safe, refused, err := SafeToCancel(k.session, lists.Map(stuck, k.toCancel))
+	safe, refused, err := SafeToCancel(k.session, lists.Map(candidates, k.toCancel))
 	if err != nil {
 		return false, err
 	}
 	k.warnNotCancelled(refused)
 	isSafe := lists.Set(lists.Map(safe, plans.Move.Key))
-	stuck = lists.Filter(stuck, func(m *move) bool { return isSafe[m.Partition()] })
-	return len(stuck) > 0, k.cancel(stuck, reasons)
+	candidates = lists.Filter(candidates, func(m *move) bool { return isSafe[m.Partition()] })
+	return len(candidates) > 0, k.cancel(candidates, reasons)
 }
 
 // cancel cancels moves that ballast has started, and fails their tasks with the given reasons.
@@ -502,12 +523,14 @@ func (k *Reassign) cancel(moves []*move, reasons map[*move]string) error {
 	return err
 }
 
-// toCancel returns one of ballast's running moves, with the replicas that a cancel leaves as Before.
+// toCancel returns the journal's record of a running move, for Cancel. Its Before has the replicas that a cancel
+// leaves. After a retarget, these include the new replicas that the move has inherited.
 func (k *Reassign) toCancel(m *move) plans.Move {
 	recorded := k.session.RecordedMove(m.Partition())
 	if inherited := k.session.View.Inherited[m.Partition()]; inherited != nil {
 		p := k.session.View.Partition(m.Partition())
-		recorded.Before = state.Without(p.Replicas, state.Without(p.Adding, inherited))
+		dropped := state.Without(p.Adding, inherited)
+		recorded.Before = state.Without(p.Replicas, dropped)
 	}
 	return recorded
 }

@@ -29,7 +29,8 @@ type Slowdown struct {
 	Slowed []state.TopicPartition `json:"slowed,omitempty"`
 	// Repairs lists the moves that keep their rate, because their partitions refuse writes.
 	Repairs []state.TopicPartition `json:"repairs,omitempty"`
-	// Shared lists the moves that keep their rate, because a repair or another tool's throttle shares that rate.
+	// Shared lists the moves that keep their rate, because a receiver also copies a repair, or has a replica that
+	// another tool throttles. Kafka has one rate per broker, so those would be slowed too.
 	Shared []state.TopicPartition `json:"shared,omitempty"`
 	// Others lists the moves that are not in the journal. A pause leaves them alone.
 	Others []state.TopicPartition `json:"others,omitempty"`
@@ -78,21 +79,23 @@ type slower struct {
 }
 
 // slowCopies adds the throttles of ballast's copies between brokers to wanted. It skips the partitions in
-// steered, whose throttles the run has already put there. A copy that cannot be slowed keeps the throttles
-// that it had at the start of the command.
-func (w *slower) slowCopies(wanted temporary.Wanted, steered map[state.TopicPartition]bool) (result Slowdown) {
+// alreadyWanted. A copy that cannot be slowed keeps the throttles that it had at the start of the command.
+func (w *slower) slowCopies(wanted temporary.Wanted, alreadyWanted map[state.TopicPartition]bool) (result Slowdown) {
 	var slowed []state.TopicPartition
 	var repairing []state.BrokerID
 	for _, m := range w.session.Recorded.SortedMoves() {
 		tp := m.Key()
+		if alreadyWanted[tp] {
+			continue
+		}
 		switch {
-		case steered[tp]: // Its throttles are already in wanted.
 		case mayStart(w.session.View.Partition(tp), m):
 			w.keep(wanted, tp)
-		case len(ownReceivers(w.session, tp)) == 0: // It has nothing left to copy.
+		case len(ownReceivers(w.session, tp)) == 0:
+			continue // It has nothing left to copy.
 		case isSlowed(w.session, w.job, tp):
 			slowed = append(slowed, tp)
-		default:
+		default: // Only repairs are exempt from a pause.
 			w.keep(wanted, tp)
 			repairing = state.Union(repairing, ownReceivers(w.session, tp)...)
 			result.Repairs = append(result.Repairs, tp)
@@ -197,10 +200,13 @@ func (w *slower) foreignFollowers() map[state.BrokerID]bool {
 // addEntry adds a replica to the wanted value of one of its topic's lists of throttled replicas.
 func addEntry(wanted temporary.Wanted, list string, tp state.TopicPartition, id state.BrokerID) {
 	key := temporary.TopicKey(tp.Topic, list)
-	w := wanted[key]
-	w.Value = strings.TrimPrefix(w.Value+","+listEntry(tp.Partition, id), ",")
-	w.Brokers = state.Union(w.Brokers, id)
-	wanted[key] = w
+	want := wanted[key]
+	if want.Value != "" {
+		want.Value += ","
+	}
+	want.Value += listEntry(tp.Partition, id)
+	want.Brokers = state.Union(want.Brokers, id)
+	wanted[key] = want
 }
 
 func listEntry(partition int32, id state.BrokerID) string { return fmt.Sprintf("%d:%d", partition, id) }
@@ -215,11 +221,11 @@ func (t *throttles) slowForPause(wanted temporary.Wanted) {
 		}
 		return
 	}
-	steered := map[state.TopicPartition]bool{}
+	alreadyWanted := map[state.TopicPartition]bool{}
 	for m := range t.listed {
-		steered[m.Partition()] = true
+		alreadyWanted[m.Partition()] = true
 	}
-	t.slower.slowCopies(wanted, steered)
+	t.slower.slowCopies(wanted, alreadyWanted)
 	for key := range t.asked {
 		t.asked[key] = wanted[key].Value
 	}

@@ -36,7 +36,8 @@ type spaceGuard struct {
 	inFlight map[disks.Replica]*move
 	// checked is the time of the last reading that findUnsafe has seen.
 	checked time.Time
-	warned  map[*disks.LogDir]bool
+	// warned marks the log dirs that the run has warned of, because of a copy that it cannot cancel.
+	warned map[*disks.LogDir]bool
 }
 
 func newSpaceGuard(s *session.Session, job *step.Job, h *health.Health, d *disks.Disks, m *meter) *spaceGuard {
@@ -54,6 +55,21 @@ func newSpaceGuard(s *session.Session, job *step.Job, h *health.Health, d *disks
 // refresh claims the space of all copies in flight, including those of other tools. It also keeps space for the
 // copies that wait for their turn.
 func (g *spaceGuard) refresh() {
+	for r := range g.inFlight {
+		if g.inSync(r) {
+			g.disks.Complete(r)
+		}
+		g.disks.Release(r)
+	}
+	g.inFlight = g.findCopiesInFlight()
+	for r := range g.inFlight {
+		g.disks.Claim(r, g.destination(r), g.sizeOf(r.TopicPartition))
+	}
+	g.disks.KeepSpaceFor(g.waitingCopies())
+}
+
+// findCopiesInFlight returns the new replicas that are not in sync yet, in the form of g.inFlight.
+func (g *spaceGuard) findCopiesInFlight() map[disks.Replica]*move {
 	inFlight := map[disks.Replica]*move{}
 	for tp, p := range g.session.View.Partitions {
 		for _, id := range p.Adding {
@@ -66,17 +82,7 @@ func (g *spaceGuard) refresh() {
 		}
 	}
 	maps.DeleteFunc(inFlight, func(r disks.Replica, _ *move) bool { return g.inSync(r) })
-	for r := range g.inFlight {
-		if g.inSync(r) {
-			g.disks.Complete(r)
-		}
-		g.disks.Release(r)
-	}
-	g.inFlight = inFlight
-	for r := range inFlight {
-		g.disks.Claim(r, g.destination(r), g.sizeOf(r.TopicPartition))
-	}
-	g.disks.KeepSpaceFor(g.waitingCopies())
+	return inFlight
 }
 
 // waitingCopies returns the copies that have a disk turn, and that this run still expects to start.
@@ -125,12 +131,14 @@ func (g *spaceGuard) sizeOf(tp state.TopicPartition) int64 {
 // targets returns a log dir for each receiver of a move, and whether the move fits now. It returns a blocker if a
 // receiver lacks the space, or if its space is unknown. A move that only waits for its turn has no blocker.
 func (g *spaceGuard) targets(m *move) (targets []*disks.LogDir, fits bool, blocker *event.Blocker) {
+	if g.plannedUnchecked(m) {
+		return nil, true, nil // Kafka chooses the log dirs.
+	}
 	fits = true
 	size, sized := g.meter.sizes[m.Partition()]
 	for _, id := range m.newReceivers() {
-		dir, hasSpace := g.disks.Choose(g.copyOf(m, id))
+		dir, fitsInTurn := g.disks.Choose(g.copyOf(m, id))
 		switch {
-		case g.plannedUnchecked(m): // It starts without a check, and Kafka chooses the log dir.
 		case len(g.disks.Dirs[id]) == 0, g.meter.isUnresponsive(id):
 			return nil, false, event.ClusterBlocker("unknown", id, "Check that it answers.",
 				"broker %d does not report its free space", id)
@@ -145,7 +153,7 @@ func (g *spaceGuard) targets(m *move) (targets []*disks.LogDir, fits bool, block
 			return nil, false, g.disks.NoSpace(dir, m.Partition(), size)
 		default:
 			targets = append(targets, dir)
-			fits = fits && hasSpace
+			fits = fits && fitsInTurn
 		}
 	}
 	return targets, fits, nil
@@ -193,10 +201,11 @@ func (g *spaceGuard) reserve(moves []*move) ([]*move, error) {
 	return lists.Filter(fitting, func(m *move) bool { return !failed[m.Partition()] }), err
 }
 
-// findUnsafe returns ballast's moves that would fill a disk, each with the reason. If another tool has
-// started such a move, it only warns. It first redirects the copies that are in the wrong log dir. The
-// argument rate is the throttle in bytes per second, or 0 without one. findUnsafe does nothing until there
-// is a new reading of the log dirs.
+// findUnsafe returns ballast's moves that would fill a disk, each with the reason, and releases their disk claims. The
+// argument rate is the throttle in bytes per second, or 0 without one.
+//
+// findUnsafe first redirects the copies that are in the wrong log dir. It only warns of the unsafe moves of other
+// tools. It does nothing until there is a new reading of the log dirs.
 func (g *spaceGuard) findUnsafe(rate int64) (map[*move]string, error) {
 	if g.checked.Equal(g.meter.measured) {
 		return nil, nil
@@ -210,7 +219,7 @@ func (g *spaceGuard) findUnsafe(rate int64) (map[*move]string, error) {
 	reasons := map[*move]string{}
 	for _, r := range ours {
 		why := g.whyCopyUnsafe(r, rate)
-		// A log dir that has already failed cannot be saved. cancelStuck handles its copies.
+		// A log dir that has already failed cannot be saved. cancelUnableToFinish handles its copies.
 		if why == "" || g.disks.Claims[r].Dir.Offline {
 			continue
 		}
@@ -224,6 +233,12 @@ func (g *spaceGuard) findUnsafe(rate int64) (map[*move]string, error) {
 			g.disks.Release(disks.ReplicaOf(r.TopicPartition, id)) // With this space released, the remaining copies may fit.
 		}
 	}
+	g.warnOfOtherTools(copies, rate)
+	return reasons, nil
+}
+
+// warnOfOtherTools warns once per log dir if one of the copies is unsafe, and another tool has started it.
+func (g *spaceGuard) warnOfOtherTools(copies []disks.Replica, rate int64) {
 	isOfOtherTool := func(r disks.Replica) bool { return !startedByBallast(g.session, g.inFlight[r].Task) }
 	for _, r := range lists.Filter(copies, isOfOtherTool) {
 		if why := g.whyCopyUnsafe(r, rate); why != "" && !g.warned[g.disks.Claims[r].Dir] {
@@ -232,7 +247,6 @@ func (g *spaceGuard) findUnsafe(rate int64) (map[*move]string, error) {
 				diag.Remedy{Purpose: "Free space, or cancel all moves", Command: phrase.CancelAllCommand})
 		}
 	}
-	return reasons, nil
 }
 
 // warnOfInherited warns once per log dir of an unsafe copy that a cancel would not stop.
@@ -294,10 +308,12 @@ func (g *spaceGuard) whyCopyUnsafe(r disks.Replica, rate int64) string {
 	}
 	// While a copy is being redirected, it also keeps growing in the wrong log dir.
 	const secondsUntilNextCheck = int64(2 * sizesEvery / time.Second)
-	growth := min(c.Left, cmp.Or(rate, schedule.Unthrottled)*secondsUntilNextCheck)
-	wrong := g.disks.Logs[r].Dir
-	if wrong != nil && wrong != c.Dir && wrong.Usable.Known && wrong.Usable.Bytes < growth {
-		return fmt.Sprintf("Kafka has put it into %s, which has only %s free", wrong, phrase.Bytes(wrong.Usable.Bytes))
+	bytesPerSecond := cmp.Or(rate, schedule.Unthrottled)
+	growth := min(c.Left, bytesPerSecond*secondsUntilNextCheck)
+	actual := g.disks.Logs[r].Dir
+	isInWrongDir := actual != nil && actual != c.Dir
+	if isInWrongDir && actual.Usable.Known && actual.Usable.Bytes < growth {
+		return fmt.Sprintf("Kafka has put it into %s, which has only %s free", actual, phrase.Bytes(actual.Usable.Bytes))
 	}
 	return g.disks.WhyUnsafe(c.Dir)
 }
@@ -314,7 +330,10 @@ func (g *spaceGuard) redirect(copies []disks.Replica) error {
 		}
 		chosen := cmp.Or(g.chosen[r], c.Dir)
 		g.chosen[r] = chosen
-		if chosen != c.Dir && g.disks.CanChoose(r.Broker) && chosen.Open() && g.disks.Fits(chosen, c.Size) {
+		if chosen == c.Dir || !g.disks.CanChoose(r.Broker) {
+			continue
+		}
+		if chosen.Open() && g.disks.Fits(chosen, c.Size) {
 			g.session.Warn("Kafka has put %s into %s. Moving it to %q", r.TopicPartition, c.Dir, chosen.Path)
 			g.disks.Claim(r, chosen, c.Size)
 			choices = append(choices, chosen.Request(r.TopicPartition))

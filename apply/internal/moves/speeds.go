@@ -9,7 +9,7 @@ import (
 	"ballast/planner/schedule"
 )
 
-// This file measures how fast brokers really copy. Slow links and the gate on the write delay can keep them
+// This file measures how fast brokers really copy. Slow links and the limit on the write delay can keep them
 // far below the throttle. With -max-duration, a copy starts only if it ends in time at the measured rate.
 
 // speedMemory is roughly the period over which a broker's rate is averaged.
@@ -40,7 +40,9 @@ func (m *meter) backlogs() map[disks.Replica]runningCopy {
 		}
 		for _, to := range mv.remaining.To {
 			id := m.brokers[to]
-			if backlog := mv.remaining.Bytes - mv.onDisk[id]; backlog > 0 && m.session.View.Alive[id] && !m.isUnresponsive(id) {
+			backlog := mv.remaining.Bytes - mv.onDisk[id]
+			hasAnswered := m.session.View.Alive[id] && !m.isUnresponsive(id)
+			if backlog > 0 && hasAnswered {
 				copies[disks.ReplicaOf(mv.Partition(), id)] = runningCopy{from: mv.remaining.Source, to: to, backlog: backlog}
 			}
 		}
@@ -78,7 +80,7 @@ func (s speedByBroker) add(copied map[int32]int64, took time.Duration) {
 	for b, bytes := range copied {
 		sum := s[b]
 		if sum.took > speedMemory {
-			sum = work{bytes: sum.bytes / 2, took: sum.took / 2}
+			sum = work{bytes: sum.bytes / 2, took: sum.took / 2} // This keeps the rate, but halves the weight of the past.
 		}
 		s[b] = work{bytes: sum.bytes + bytes, took: sum.took + took}
 	}

@@ -12,11 +12,13 @@ import (
 	"ballast/state"
 )
 
-// This file carries out a move in two stages, if its assignment has a plans.Assignment.FirstStage. Both stages are one
-// task, whose Move changes in between. The journal has no record of the stage, because the cluster shows it.
+// This file carries out a move in two stages, if its assignment has a plans.Assignment.FirstStage. For example, if
+// brokers 2 and 3 are lost, [1 2 3] -> [1 4 5] can first go to [1 4 3], because one copy is enough to restore writes.
+// Both stages are one task, whose Move changes in between. The journal has no record of the stage, because the cluster
+// shows it.
 //
-// The first stage is over once its copies are in sync. Before Kafka 4.3, its reassignment then still waits for the lost
-// replicas that it keeps. The second stage replaces it like the move of an earlier run: see takeover.go.
+// The first stage is over once its copies are in sync. Before Kafka 4.3, the reassignment does not end then, but waits
+// for the lost replica on broker 3. The second stage replaces that reassignment, as described in takeover.go.
 
 // errFirstStageRefused means that Kafka has refused the replica list of a first stage. A plan cannot always know that a
 // dead broker is unregistered or cordoned.
@@ -35,13 +37,15 @@ type stages struct {
 // beginFirstStage gives a task the move of its first stage. It does nothing if the plan has none, or if an earlier run
 // has already submitted the planned replicas.
 func (k *Reassign) beginFirstStage(t *step.Task) stages {
-	first, p := k.job.Assignment(t.Partition()).FirstStage, k.session.View.Partition(t.Partition())
+	first := k.job.Assignment(t.Partition()).FirstStage
+	p := k.session.View.Partition(t.Partition())
 	if first == nil || p == nil {
 		return stages{}
 	}
 	whole := t.Move
 	isAtStart := state.SameSet(p.Target(), whole.Before) || state.SameSet(p.Target(), first)
-	if !isAtStart || state.SameSet(k.session.RecordedMove(t.Partition()).After, whole.After) {
+	wasWholeSubmitted := state.SameSet(k.session.RecordedMove(t.Partition()).After, whole.After)
+	if !isAtStart || wasWholeSubmitted {
 		return stages{}
 	}
 	t.Move = &plans.Move{Topic: whole.Topic, Partition: whole.Partition, Before: whole.Before, After: first}
@@ -57,16 +61,21 @@ func (k *Reassign) followStage(m *move, p *state.Partition) {
 	first := *m.Move
 	isRunning := k.isRunning(m.Task, p)
 	hasEnded := !p.InFlight() && state.SameSet(p.Replicas, first.After)
-	isInSync := state.CountWithout(state.Without(first.After, first.Before), p.ISR) == 0
+	added := state.Without(first.After, first.Before)
+	isInSync := state.CountWithout(added, p.ISR) == 0
 	hasDoneItsWork := hasEnded || (isRunning && isInSync)
-	switch {
-	case hasDoneItsWork:
+	if hasDoneItsWork {
+		// From now on, the first stage is treated like the move of an earlier run.
 		earlier := *m
 		earlier.Task = &step.Task{Topic: m.Topic, Move: &first, Status: step.Submitted}
 		m.earlier = &earlier
 		k.continueFrom(first.After, m, p)
-	case isRunning, m.Status != step.Pending: // Only a stage that has not started can be skipped.
-	case m.isRefused, !restoresWrites(k.session, k.job, first):
+		return
+	}
+	if hasStarted := isRunning || m.Status != step.Pending; hasStarted {
+		return
+	}
+	if m.isRefused || !restoresWrites(k.session, k.job, first) {
 		k.continueFrom(first.Before, m, p)
 	}
 }
@@ -99,7 +108,8 @@ func (k *Reassign) noteRefusedStages(tasks []*step.Task, errs []error) {
 
 // addOtherStage adds to a report the bytes of the stage that a move is not in.
 func (m *move) addOtherStage(p *event.Progress) {
-	bytes := max(m.remaining.Bytes, 0) * int64(max(m.plannedCopies-m.copies, 0))
+	otherCopies := max(m.plannedCopies-m.copies, 0) // It is 0 for a move without stages.
+	bytes := m.bytesPerCopy() * int64(otherCopies)
 	p.Bytes += bytes
 	if m.whole == nil { // The other stage is the first one, which is over.
 		p.BytesDone += bytes

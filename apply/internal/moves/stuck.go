@@ -11,8 +11,9 @@ import (
 	"ballast/state"
 )
 
-// stuckMoves are the moves that keep a repair from ever starting. Such a move is not in the journal, has made all
-// its copies, and waits for a lost replica. Before Kafka 4.3, a first stage is left like that if its journal is lost.
+// stuckMoves has the planned repairs that can never start, because their partition has a stuck move. A stuck move has
+// made all its copies, but waits for a lost replica. It is not in the journal, so ballast does not replace it. Before
+// Kafka 4.3, a first stage (see stages.go) becomes a stuck move if its journal no longer exists.
 type stuckMoves struct {
 	// view is the view for which the other fields were computed.
 	view    *session.View
@@ -20,8 +21,8 @@ type stuckMoves struct {
 	blocker *event.Blocker
 }
 
-// stuckMoveGate closes if a move waits for one of the stuckMoves. All such moves share one blocker, so that one command
-// helps them all. That command is not a cancel, which would drop the new replicas that writes depend on.
+// stuckMoveGate closes if a repair waits for a stuck move. All such repairs share one blocker, which suggests one
+// command for all of them. It does not suggest a cancel, which would drop the new replicas that writes depend on.
 func (k *Reassign) stuckMoveGate(m *move) *event.Blocker {
 	if k.stuck.view != k.session.View {
 		k.stuck = k.findStuckMoves()
@@ -39,7 +40,8 @@ func (k *Reassign) findStuckMoves() stuckMoves {
 	for _, m := range k.queue.front {
 		if m.Status == step.Pending && k.awaitsStuckMove(m) {
 			stuck.blocked[m] = true
-			repairs, partitions = append(repairs, *m.Move), append(partitions, m.Partition())
+			repairs = append(repairs, *m.Move)
+			partitions = append(partitions, m.Partition())
 		}
 	}
 	if len(repairs) > 0 {
@@ -50,9 +52,14 @@ func (k *Reassign) findStuckMoves() stuckMoves {
 	return stuck
 }
 
+// awaitsStuckMove reports whether the partition of m has a stuck move that m could replace.
 func (k *Reassign) awaitsStuckMove(m *move) bool {
 	p := k.session.View.Partition(m.Partition())
-	if p == nil || len(p.Adding) == 0 || k.session.View.Ending[m.Partition()] || k.session.OwnsMove(m.Partition()) {
+	if p == nil || len(p.Adding) == 0 {
+		return false
+	}
+	isForeignMoveRunning := !k.session.View.Ending[m.Partition()] && !k.session.OwnsMove(m.Partition())
+	if !isForeignMoveRunning {
 		return false
 	}
 	isLost := func(id state.BrokerID) bool { return k.health.IsLost(p, id) }

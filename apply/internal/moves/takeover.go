@@ -24,15 +24,20 @@ const (
 	takeoverGate = "takeover"
 	// cancelAgainAfter is how long to wait after a cancel was refused.
 	cancelAgainAfter = time.Minute
+	// nothingToReplace is the replacement of a move whose partition has no earlier move running.
+	nothingToReplace plans.Replacement = 0
 )
 
-// isSameMove reports whether a planned move is the one in the journal, or only waits for it. A planned reorder does not
-// match a recorded move that copies data to the same brokers.
+// isSameMove reports whether a planned move and a move in the journal lead to the same brokers. There is one exception:
+// a planned reorder, such as [1 2 4] -> [4 2 1], comes after the recorded move [1 2 3] -> [1 2 4], and is not the same.
 func isSameMove(planned, recorded *plans.Move) bool {
 	onlyReorders := func(m *plans.Move) bool {
 		return state.SameSet(m.Before, m.After) && !slices.Equal(m.Before, m.After)
 	}
-	return state.SameSet(planned.After, recorded.After) && (!onlyReorders(planned) || onlyReorders(recorded))
+	if onlyReorders(planned) && !onlyReorders(recorded) {
+		return false
+	}
+	return state.SameSet(planned.After, recorded.After)
 }
 
 // followEarlier updates how a pending move replaces the earlier move of its partition. The earlier move can also finish
@@ -51,23 +56,27 @@ func (k *Reassign) followEarlier(m *move, p *state.Partition) {
 
 // replacementOf returns how a move replaces the earlier move now. It chooses a cancel only if the plan shows one.
 func (k *Reassign) replacementOf(m *move, p *state.Partition) plans.Replacement {
-	switch {
-	case !k.isEarlierRunning(m):
-		return 0 // There is nothing to replace.
-	case k.session.View.Ending[m.Partition()], !state.SameSet(p.Target(), m.Move.Before):
+	if !k.isEarlierRunning(m) {
+		return nothingToReplace
+	}
+	tp := m.Partition()
+	planExpectsTarget := state.SameSet(p.Target(), m.Move.Before)
+	if k.session.View.Ending[tp] || !planExpectsTarget {
 		return plans.FinishFirst
 	}
 	online := k.session.View.Online(p, p.Replicas)
 	replacement := plans.RunningMove{
 		Partition: p,
-		Inherited: k.session.View.Inherited[m.Partition()],
+		Inherited: k.session.View.Inherited[tp],
 		IsOnline:  func(id state.BrokerID) bool { return slices.Contains(online, id) },
 	}.ReplacementBy(m.Move.After)
-	tp := m.Partition()
-	if replacement == plans.CancelFirst && !state.SameSet(k.originOf(tp), k.job.Assignment(tp).Origin) {
-		return plans.FinishFirst
+	if replacement != plans.CancelFirst {
+		return replacement
 	}
-	return replacement
+	if planShowsCancel := state.SameSet(k.originOf(tp), k.job.Assignment(tp).Origin); planShowsCancel {
+		return plans.CancelFirst
+	}
+	return plans.FinishFirst
 }
 
 func (k *Reassign) isEarlierRunning(m *move) bool {
@@ -82,14 +91,14 @@ func (m *move) replacesEarlier() bool {
 	return m.replacement == plans.CancelFirst || m.replacement == plans.Retarget
 }
 
-// completeRetarget ends the task of the earlier move, once the cluster shows the move that has inherited its copies.
+// completeRetarget ends the task of the earlier move if m has retargeted that move. Call it once the cluster shows m.
 func (k *Reassign) completeRetarget(m *move, p *state.Partition) {
 	if m.replacement != plans.Retarget {
 		return
 	}
-	m.replacement = 0
+	m.replacement = nothingToReplace
 	m.earlier.Fail("")
-	m.counted = maps.Clone(m.earlier.onDisk)
+	m.counted = maps.Clone(m.earlier.onDisk) // The inherited bytes must not count as copied a second time.
 	k.meter.updateCopies(m, p)
 }
 
@@ -102,7 +111,7 @@ func (k *Reassign) retargetOf(m *move) journal.Retarget {
 // sharesRecord reports whether the journal's record of a finished move is still needed for the other move of its
 // partition. One record stands for both if a retarget got no answer.
 func (k *Reassign) sharesRecord(m *move) bool {
-	if m.later == nil {
+	if m.later == nil { // The other move, if there is one, is the earlier move.
 		return k.isEarlierRunning(m)
 	}
 	if m.later.Status == step.Succeeded {
@@ -136,7 +145,8 @@ func (k *Reassign) replacementGate(m *move) *event.Blocker {
 func (k *Reassign) cannotReplace(tp state.TopicPartition, p *state.Partition) *event.Blocker {
 	const repair = "Bring that replica back, or declare replicas that include a new broker."
 	const why = "its move to %v waits for a lost replica on broker %d, and a cancel would %s"
-	lost := state.Without(p.Target(), k.session.View.Online(p, p.Target()))[0]
+	online := k.session.View.Online(p, p.Target())
+	lost := state.Without(p.Target(), online)[0] // plans.CannotReplace implies a lost replica.
 	if k.session.View.Inherited[tp] != nil {
 		const orCancel = " Or cancel the move with kafka-reassign-partitions, and apply again."
 		return event.PartitionBlocker(takeoverGate, tp, lost, repair+orCancel,
@@ -213,9 +223,10 @@ func (m *move) hasCopyThatStays() bool {
 // givesWay reports whether a move of an earlier run is exempt from the limits on concurrent moves. A move that is being
 // replaced must not block its replacement. A slow move outside -target must not hold up the run.
 func (m *move) givesWay() bool {
-	next := m.later
-	if next == nil {
+	later := m.later
+	if later == nil {
 		return m.Unrelated
 	}
-	return next.replacesEarlier() && next.Status == step.Pending && !next.Blocked() && !next.Postponed
+	isAboutToStart := later.Status == step.Pending && !later.Blocked() && !later.Postponed
+	return isAboutToStart && later.replacesEarlier()
 }

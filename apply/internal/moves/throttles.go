@@ -33,10 +33,11 @@ type throttles struct {
 	queue *queue
 	rates *throttle.Rates // It is nil if the run has no throttle.
 
-	// earlier is the result of earlierRates, and unthrottled has the moves that earlier runs left without a throttle.
-	earlier     map[temporary.Key]int64
+	// earlier has the rates that earlier runs have left on brokers, in bytes per second.
+	earlier map[temporary.Key]int64
+	// unthrottled marks the moves that earlier runs have left without a throttle.
 	unthrottled map[*move]bool
-	// afterCut has the last result of throttle.Rates.AfterCut for each rate that the run's own copies have used.
+	// afterCut has the value of each rate that this run has cut because of the write delay. It is 0 for other rates.
 	afterCut map[temporary.Key]int64
 
 	// next has the moves that start as soon as their throttle is confirmed.
@@ -112,9 +113,9 @@ func (t *throttles) applies(m *move) bool {
 	case p.IsMovingTo(m.Move.After):
 		return startedByBallast(t.session, m.Task)
 	case m.Status == step.Pending:
-		// If another tool is moving the partition, ballast's list would slow down the very move that this
-		// one waits for.
-		return !t.session.Stopping && (!p.InFlight() || m.replacesEarlier())
+		// If m waits for another move of its partition, a throttle for m would slow down that very move.
+		awaitsOtherMove := p.InFlight() && !m.replacesEarlier()
+		return !t.session.Stopping && !awaitsOtherMove
 	}
 	return m.inFlight(t.session.View) && startedByBallast(t.session, m.Task)
 }
@@ -154,11 +155,13 @@ func (t *throttles) copyOf(m *move) *throttle.Copy {
 }
 
 // prepare puts the chosen moves into t.next. Moves that were chosen earlier stay there if they are still
-// blocked by an unconfirmed throttle. Once a move is chosen, the rates of earlier runs no longer apply.
+// blocked by an unconfirmed throttle, or by brokers that are behind. Once a move is chosen, the rates of earlier runs
+// no longer apply.
 func (t *throttles) prepare(chosen []*move) {
 	next := lists.Set(chosen)
 	for m := range t.next {
-		if m.Blocker.IsLag() || (m.Blocker != nil && m.Blocker.Gate == settings.ThrottleGate) {
+		isAtThrottleGate := m.Blocker != nil && m.Blocker.Gate == settings.ThrottleGate
+		if isAtThrottleGate || m.Blocker.IsLag() {
 			next[m] = true
 		}
 	}
@@ -206,15 +209,16 @@ func (t *throttles) inPlace(m *move) bool {
 	if t.isConfirmed(m) {
 		return true
 	}
-	if !m.IsUrgent() {
+	if !m.IsUrgent() || t.listed[m] == nil {
 		return false
 	}
 	for key, brokers := range t.settingsOf(m) {
-		if !t.settings.InPlace(key, t.asked[key], brokers...) && !t.settings.IsAccepted(key, t.asked[key], brokers...) {
+		value := t.asked[key]
+		if !t.settings.InPlace(key, value, brokers...) && !t.settings.IsAccepted(key, value, brokers...) {
 			return false
 		}
 	}
-	return t.listed[m] != nil
+	return true
 }
 
 // isConfirmed reports whether a move needs no throttle, or all of its live brokers have confirmed it in this round.
@@ -222,20 +226,25 @@ func (t *throttles) isConfirmed(m *move) bool {
 	if !t.applies(m) {
 		return true
 	}
+	if t.listed[m] == nil {
+		return false
+	}
 	for key, brokers := range t.settingsOf(m) {
 		if !t.settings.InPlace(key, t.asked[key], brokers...) {
 			return false
 		}
 	}
-	return t.listed[m] != nil
+	return true
 }
 
 // gate closes if the brokers take unusually long to confirm the throttle of a move.
 func (t *throttles) gate(m *move) *event.Blocker {
 	for key, brokers := range t.settingsOf(m) {
 		blocker := t.settings.Gate(settings.ThrottleGate, key, brokers...)
-		overtakes := blocker.IsLag() && m.IsUrgent()
-		if blocker != nil && !overtakes {
+		if blocker.IsLag() && m.IsUrgent() {
+			continue // An urgent move does not wait for brokers that are behind.
+		}
+		if blocker != nil {
 			return blocker
 		}
 	}
@@ -247,21 +256,13 @@ func (t *throttles) gate(m *move) *event.Blocker {
 func (t *throttles) temporary(wanted temporary.Wanted) {
 	values := t.choose()
 	uses := rateUses{}
-	var keepingRates []state.BrokerID
 	for _, m := range t.queue.front {
-		if t.applies(m) {
-			involved := slices.Concat(m.sources, m.receivers)
-			if t.isCopyingUnlisted(m) {
-				wanted.Keep(ThrottleKeys(m.Topic, involved)...) // Keep the throttles that the earlier run has set.
-			} else {
-				keepingRates = state.Union(keepingRates, involved...)
-			}
-		}
 		isAwaited := m.Status == step.Pending
 		for key, brokers := range t.settingsOf(m) {
 			if _, isRate := key.Broker(); isRate {
 				uses.add(key, t.keepsRate(m))
-				if isAwaited && t.mustStandStill(m, key, brokers) && !isCut(t.asked[key], values[key]) {
+				keepsValue := isAwaited && t.mustStandStill(m, key, brokers)
+				if keepsValue && !isCut(t.asked[key], values[key]) {
 					values[key] = t.asked[key]
 				}
 			}
@@ -271,7 +272,7 @@ func (t *throttles) temporary(wanted temporary.Wanted) {
 			}
 		}
 	}
-	wanted.Keep(rateKeys(keepingRates)...)
+	t.keepWhileInUse(wanted)
 	for key, value := range values {
 		w := wanted[key]
 		w.Value = value
@@ -283,6 +284,23 @@ func (t *throttles) temporary(wanted temporary.Wanted) {
 	if t.session.Pause != nil {
 		t.slowForPause(wanted)
 	}
+}
+
+// keepWhileInUse prevents the restoring of throttles that a move needs now, or will need when it starts.
+func (t *throttles) keepWhileInUse(wanted temporary.Wanted) {
+	var brokers []state.BrokerID
+	for _, m := range t.queue.front {
+		if !t.applies(m) {
+			continue
+		}
+		involved := slices.Concat(m.sources, m.receivers)
+		if t.isCopyingUnlisted(m) {
+			wanted.Keep(ThrottleKeys(m.Topic, involved)...) // Keep the lists too, which an earlier run has set.
+		} else {
+			brokers = state.Union(brokers, involved...)
+		}
+	}
+	wanted.Keep(rateKeys(brokers)...)
 }
 
 // isCopyingUnlisted reports whether a move is still copying, but did not fit into the throttled replica lists.
@@ -319,16 +337,12 @@ func (t *throttles) isSteered(rate string) bool { return rate != strconv.FormatI
 // lists as many copies as fit into the lists, starting with those in progress, and notes them in t.listed.
 func (t *throttles) choose() map[temporary.Key]string {
 	t.listed = map[*move]*throttle.Copy{}
-	near := t.queue.front
-	inFlight := lists.Filter(near, func(m *move) bool {
-		return m.Status != step.Pending || startedByBallast(t.session, m.Task)
-	})
-	next := lists.Filter(near, func(m *move) bool {
-		return m.Status == step.Pending && t.next[m] && !startedByBallast(t.session, m.Task)
-	})
+	hasStarted := func(m *move) bool { return m.Status != step.Pending || startedByBallast(t.session, m.Task) }
+	started := lists.Filter(t.queue.front, hasStarted)
+	next := lists.Filter(t.queue.front, func(m *move) bool { return t.next[m] && !hasStarted(m) })
 	var copies []*throttle.Copy
 	moveOf := map[*throttle.Copy]*move{}
-	for _, m := range lists.Filter(slices.Concat(inFlight, next), t.applies) {
+	for _, m := range lists.Filter(slices.Concat(started, next), t.applies) {
 		if c := t.copyOf(m); c != nil {
 			copies = append(copies, c)
 			moveOf[c] = m

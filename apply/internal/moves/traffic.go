@@ -31,7 +31,12 @@ func (w *writeMeter) isDue(now time.Time, copying bool) bool {
 	if copying {
 		window = min(window, trafficWindow)
 	}
-	return w.since.IsZero() || copying != w.duringCopy || now.Sub(w.log.At) >= window
+	return w.startsOver(copying) || now.Sub(w.log.At) >= window
+}
+
+// startsOver reports whether the windows become short again: at the first reading, and when a copy starts or stops.
+func (w *writeMeter) startsOver(copying bool) bool {
+	return w.since.IsZero() || copying != w.duringCopy
 }
 
 // addReading ends a window, and updates writeRate from the last two windows.
@@ -49,11 +54,12 @@ func (w *writeMeter) addReading(log state.LogReading, copying bool) {
 			w.writeRate = min(w.writeRate, w.last.BytesPerSecond)
 		}
 		w.last = rate
-		if copying && !w.duringCopy { // The next window takes the higher rate, and must not revive an old burst.
+		if hasCopyJustStarted := copying && !w.duringCopy; hasCopyJustStarted {
+			// From now on the higher of two rates counts. Keep the lower one, so that an old burst does not come back.
 			w.last = state.KnownRate(w.writeRate)
 		}
 	}
-	if w.since.IsZero() || copying != w.duringCopy {
+	if w.startsOver(copying) {
 		w.since = log.At
 	}
 	w.log = log

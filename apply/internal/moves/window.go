@@ -48,11 +48,8 @@ func (w *window) refresh() {
 		w.schedule.SingleCopyRates = lists.Map(w.meter.brokers, w.rates.SingleCopyRate)
 	}
 	for _, m := range w.meter.queue.front {
-		if !m.inFlight(w.session.View) || m.stalled() || m.givesWay() || isSlowed(w.session, w.job, m.Partition()) {
+		if !w.countsTowardLimits(m) {
 			continue
-		}
-		if m.Late && m.IsUrgent() {
-			continue // The controller has ended this repair, so the next one need not wait until the brokers show that.
 		}
 		inFlight := m.remaining
 		inFlight.Arrived = m.arrivedPerCopy()
@@ -61,6 +58,17 @@ func (w *window) refresh() {
 			w.changing[b] = true
 		}
 	}
+}
+
+// countsTowardLimits reports whether a move takes up one of the places for concurrent moves.
+func (w *window) countsTowardLimits(m *move) bool {
+	if !m.inFlight(w.session.View) || m.givesWay() {
+		return false
+	}
+	barelyCopies := m.stalled() || isSlowed(w.session, w.job, m.Partition())
+	// Once the controller has ended a repair, the next one need not wait until the brokers show that.
+	isEndedRepair := m.Late && m.IsUrgent()
+	return !barelyCopies && !isEndedRepair
 }
 
 // willChangeSpace reports whether moves in progress will change the free space of a broker.
@@ -75,7 +83,7 @@ func (w *window) isAdvancing() bool {
 	return len(w.changing) > 0
 }
 
-// choose returns the candidates that start now.
+// choose returns the candidates that start now. If -max-duration leaves time for none, it marks them as step.TooLong.
 func (w *window) choose(candidates []*move) []*move {
 	if len(candidates) == 0 {
 		return nil
@@ -84,10 +92,11 @@ func (w *window) choose(candidates []*move) []*move {
 	s := w.schedule
 	s.LeaderChanges = w.leaderChanges.Left(w.session.View.At)
 	s.Seconds = w.session.TimeLeft().Seconds()
-	if s.Seconds > 0 {
+	hasDeadline := s.Seconds > 0
+	if hasDeadline {
+		// Among equally urgent moves, those that may miss the deadline come last.
 		candidates = slices.SortedStableFunc(slices.Values(candidates), func(a, b *move) int {
-			return cmp.Or(cmp.Compare(b.remaining.Urgency(), a.remaining.Urgency()),
-				cmp.Compare(s.UncertainBytes(&a.remaining), s.UncertainBytes(&b.remaining)))
+			return cmp.Or(mostUrgentFirst(a, b), cmp.Compare(s.UncertainBytes(&a.remaining), s.UncertainBytes(&b.remaining)))
 		})
 	}
 	chosen := s.Start(lists.Map(candidates, func(m *move) *schedule.Move { return &m.remaining }))
@@ -95,7 +104,7 @@ func (w *window) choose(candidates []*move) []*move {
 	// If no move is running and leaders can still change, then only -max-duration can be the reason why no
 	// candidate was chosen.
 	nothingInTheWay := len(w.changing) == 0 && s.LeaderChanges > 0
-	outOfTime := s.Seconds > 0 && len(chosen) == 0 && nothingInTheWay
+	outOfTime := hasDeadline && len(chosen) == 0 && nothingInTheWay
 	for _, m := range candidates {
 		m.SetTurnIf(outOfTime, step.TooLong)
 		m.NeverFits = outOfTime && !s.EndsWithin(&m.remaining, w.session.MaxDuration.Seconds())

@@ -43,19 +43,29 @@ func newWriteGuard(s *session.Session, job *step.Job, temp *settings.Settings) *
 	}
 }
 
-// needsMinISRHold reports whether a move would stop producers without its topic's hold.
+// needsMinISRHold reports whether a move must wait for its topic's hold before it starts.
 func (g *writeGuard) needsMinISRHold(m *move) bool {
-	h := g.job.MinISRHolds[m.Topic]
-	return h != nil && (g.stopsWrites(m, h.Before) || g.prolongsOutage(m, h.Before))
+	hold := g.job.MinISRHolds[m.Topic]
+	if hold == nil {
+		return false
+	}
+	if g.stopsWrites(m, hold.Before) {
+		return true
+	}
+	// A partition that already refuses writes also gains from a hold: writes then resume as soon as its old replicas
+	// come back. But its move is a repair, so it starts without the hold if the hold is blocked.
+	return raisesEffectiveMinISR(m, hold.Before) && g.holdGate(m) == nil
 }
 
-// prolongsOutage reports whether a partition that refuses writes now would keep refusing them throughout
-// its move, even if its old replicas came back. Such a move is a repair, which must not wait for its hold.
-// So the result is false if the hold is blocked, and the move starts without one.
-func (g *writeGuard) prolongsOutage(m *move, minISR int) bool {
-	// Kafka caps the min ISR at the number of replicas, and a move raises that number at once.
-	losesCap := len(m.receivers) > 0 && len(m.sources) < minISR
-	return losesCap && g.settings.Gate("min_isr_hold", temporary.MinISRKey(m.Topic), m.sources...) == nil
+// raisesEffectiveMinISR reports whether writes need more replicas in sync as soon as a move starts. For example, with a
+// min ISR of 2, a partition on [1] needs one replica in sync. During its move to [1 2], it needs two.
+func raisesEffectiveMinISR(m *move, minISR int) bool {
+	return len(m.receivers) > 0 && len(m.sources) < minISR
+}
+
+// holdGate closes if the hold of a move's topic cannot be put in place on the move's sources.
+func (g *writeGuard) holdGate(m *move) *event.Blocker {
+	return g.settings.Gate("min_isr_hold", temporary.MinISRKey(m.Topic), m.sources...)
 }
 
 // stopsWrites reports whether a partition that accepts writes with acks=all would refuse
@@ -75,7 +85,7 @@ func (g *writeGuard) gate(m *move) *event.Blocker {
 	if !g.needsMinISRHold(m) {
 		return g.unsafe[m]
 	}
-	return cmp.Or(g.settings.Gate("min_isr_hold", temporary.MinISRKey(m.Topic), m.sources...), g.unsafe[m])
+	return cmp.Or(g.holdGate(m), g.unsafe[m])
 }
 
 // prepare marks the holds that the chosen moves need. The method temporary then requests them.
@@ -114,8 +124,9 @@ func (g *writeGuard) askLeaders(moves []*move) error {
 	shown, err := g.session.ReadConfigs(slices.Collect(maps.Keys(leaders)), leaders)
 	for _, m := range moves {
 		minISR := shown[temporary.MinISRKey(m.Topic)]
+		hasLeaderAnswered := slices.Contains(minISR.Brokers, g.session.View.Leader(m.Partition()))
 		switch {
-		case minISR.Number() == 0, !slices.Contains(minISR.Brokers, g.session.View.Leader(m.Partition())):
+		case minISR.Number() == 0, !hasLeaderAnswered:
 			g.unsafe[m] = health.MinISRUnknown(m.Topic)
 		case g.stopsWrites(m, minISR.Number()):
 			const advice = "Plan again: the cluster has changed."
@@ -141,14 +152,22 @@ func (g *writeGuard) temporary(wanted temporary.Wanted, q *queue) {
 	}
 	for m := range moves {
 		key := temporary.MinISRKey(m.Topic)
-		held := g.session.Recorded.Setting(key) != nil
-		switch {
-		case m.inFlight(g.session.View):
+		if m.inFlight(g.session.View) {
 			wanted.Keep(key)
-		case m.Status != step.Pending, g.session.Stopping, m.Blocked(): // The move is not about to start.
-		case m.Postponed && g.gate(m) == nil: // The move waits for something else, possibly for a long time.
-		case (held || g.holding[m.Topic]) && g.needsMinISRHold(m):
+			continue
+		}
+		hasHoldBegun := g.holding[m.Topic] || g.session.Recorded.Setting(key) != nil
+		if hasHoldBegun && g.couldStartSoon(m) && g.needsMinISRHold(m) {
 			wanted[key] = temporary.Want{Value: g.heldValue(m.Topic), Brokers: state.Union(wanted[key].Brokers, m.sources...)}
 		}
 	}
+}
+
+// couldStartSoon reports whether a move is pending, and is expected to start once the write guard allows it.
+func (g *writeGuard) couldStartSoon(m *move) bool {
+	if m.Status != step.Pending || m.Blocked() || g.session.Stopping {
+		return false
+	}
+	isPostponedByOtherGate := m.Postponed && g.gate(m) == nil
+	return !isPostponedByOtherGate
 }
