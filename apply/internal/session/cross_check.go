@@ -24,7 +24,8 @@ func ConfirmedByOthers[T any](s *Session, items []T, topicOf func(T) string) []T
 		answers := s.Cluster.MetadataFromTwo(s.ReadCtx, s.View.LiveBrokers(), chunk)
 		if len(answers) == 0 {
 			slog.Debug("two brokers do not confirm the ISRs", "answers", 0)
-			unconfirmed = lists.Set(topics) // The wait for an answer has made the earlier ones stale.
+			// The failed request may have taken long, so the answers about earlier chunks are stale too.
+			unconfirmed = lists.Set(topics)
 			break
 		}
 		for _, name := range chunk {

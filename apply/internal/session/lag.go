@@ -11,8 +11,8 @@ import (
 	"ballast/state"
 )
 
-// The controller accepts a write at once, but each broker shows it in its own time. This file has what all waits for
-// such brokers share. They last for up to state.LagTimeout.
+// The controller accepts a write at once, but each broker shows it in its own time. A broker that is late is
+// called behind. This file has the common code for waiting for such brokers. Each wait lasts up to state.LagTimeout.
 
 const (
 	// LateAfter is how long brokers can take to show a write before they count as behind.
@@ -54,7 +54,8 @@ type recentMove struct {
 	until time.Time
 }
 
-// noteMove notes that a move has been running until now, or is about to start.
+// noteMove notes that a move has been running until now, or is about to start. The argument patience is how long
+// brokers may still show the move as running.
 func (s *Session) noteMove(m plans.Move, patience time.Duration) {
 	if s.recentMoves == nil {
 		s.recentMoves = map[state.TopicPartition]recentMove{}
@@ -85,9 +86,20 @@ func (s *Session) noteEarlierMoves() {
 		if state.CountWithout(m.Before, m.After) > 0 {
 			s.noteMove(m, state.LagTimeout)
 		} else {
-			// A move that only adds replicas looks the same as one that ended long ago, and whose new replica has
-			// failed since. The repair of such a replica must not wait for long.
+			// This move only adds replicas, such as [1 2] -> [1 2 3]. If 3 is out of sync, the metadata may be stale.
+			// But 3 may also have failed long after the move. So wait only briefly, in case it needs a repair.
 			s.noteMove(m, MetadataGracePeriod)
+		}
+	}
+}
+
+// noteRunningMoves notes the copying moves that the controller has listed in a view.
+func (s *Session) noteRunningMoves(v *View) {
+	for tp, p := range v.Partitions {
+		if len(p.Adding) > 0 && !v.Ending[tp] {
+			running := plans.Move{Topic: tp.Topic, Partition: tp.Partition, After: p.Target()}
+			running.Before = state.Union(state.Without(p.Replicas, p.Adding), p.Removing...)
+			s.noteMove(running, state.LagTimeout)
 		}
 	}
 }
@@ -98,25 +110,22 @@ func (s *Session) noteEarlierMoves() {
 func (s *Session) markEndingMoves(previous *View) {
 	v := s.View
 	maps.DeleteFunc(s.recentMoves, func(_ state.TopicPartition, m recentMove) bool { return !v.At.Before(m.until) })
-	for tp, p := range previous.Partitions {
-		if len(p.Adding) > 0 && !previous.Ending[tp] {
-			running := plans.Move{Topic: tp.Topic, Partition: tp.Partition, After: p.Target()}
-			running.Before = state.Union(state.Without(p.Replicas, p.Adding), p.Removing...)
-			s.noteMove(running, state.LagTimeout)
-		}
-	}
-	isCopied := map[string]bool{} // The previous view can share the partitions of all other topics.
+	s.noteRunningMoves(previous)
+	isCloned := map[string]bool{}
 	for tp, m := range s.recentMoves {
 		p := v.Partition(tp)
-		if p == nil || p.InFlight() || len(m.added) == 0 || !m.isShownBy(p) {
+		if p == nil || p.InFlight() {
+			continue
+		}
+		if looksRunning := len(m.added) > 0 && m.isShownBy(p); !looksRunning {
 			continue
 		}
 		if len(m.removed) == 0 && state.CountWithout(m.added, p.ISR) == 0 {
-			delete(s.recentMoves, tp) // The metadata shows the end of the move.
+			delete(s.recentMoves, tp) // The move only adds replicas, and they are in sync. So the metadata shows its end.
 			continue
 		}
-		if !isCopied[tp.Topic] {
-			isCopied[tp.Topic] = true
+		if !isCloned[tp.Topic] { // The previous view can share these partitions, and must not change.
+			isCloned[tp.Topic] = true
 			t := v.Topic(tp.Topic)
 			t.Partitions = slices.Clone(t.Partitions)
 			p = v.Partition(tp)
@@ -127,22 +136,27 @@ func (s *Session) markEndingMoves(previous *View) {
 	}
 }
 
-// MayUndoMove reports whether a request for the given replicas could undo a recent move or cancel, because the view
-// may come from a broker that does not show its result yet. The request must then wait. That ends once the view shows
-// the result, or after state.LagTimeout, since another tool can also have changed the replicas.
+// MayUndoMove reports whether a request for the given replicas must wait, because it could undo a recent move or
+// cancel. For example, after the move [1 2] -> [1 3], a broker that is behind still shows [1 2]. A request for [2 1]
+// then looks like a reorder, but would copy the data back.
+//
+// The wait ends once the view shows the result of the move. It also ends after state.LagTimeout, since another tool
+// may have changed the replicas again.
 func (s *Session) MayUndoMove(tp state.TopicPartition, replicas []state.BrokerID) bool {
 	p := s.View.Partition(tp)
 	if p == nil || p.InFlight() {
-		return s.View.Ending[tp] // All other moves in progress come from the controller, which is never behind.
+		// The controller lists the moves in progress, and is never behind. Only those in Ending come from a broker.
+		return s.View.Ending[tp]
 	}
-	placed := s.Recorded.Placements[tp]
+	placed := s.Recorded.Placements[tp] // This is where ballast has last put the partition.
 	// If neither the controller nor a broker shows a move that got no answer, its request was most likely lost. That
 	// must not hold up a demotion or a repair for minutes.
 	if placed.Unanswered && s.View.At.Sub(placed.At) >= MetadataGracePeriod {
 		return false
 	}
 	isShown := state.SameSet(p.Replicas, placed.Replicas)
-	return placed.IsRecent(s.View.At) && !isShown && !state.SameSet(replicas, placed.Replicas)
+	viewMayBeStale := placed.IsRecent(s.View.At) && !isShown
+	return viewMayBeStale && !state.SameSet(replicas, placed.Replicas)
 }
 
 // isShownBy reports whether a partition has both the old and the new replicas of the move.

@@ -16,7 +16,7 @@ import (
 const lockPoll = time.Second
 
 // Lock takes the journal's lock, and reads what earlier runs have left. From then on, another command's
-// Preempt acts like the first signal. The error is a *Refusal if the lock stays held for LockTimeout.
+// Preempt stops this one, as Ctrl-C does. The error is a *Refusal if the lock stays held for LockTimeout.
 func (s *Session) Lock() error {
 	err := s.waitForLock(s.Journal.Lock, "Waiting for the lock of %s, held by %s")
 	if held, isHeld := errors.AsType[*journal.LockedError](err); isHeld {
@@ -63,7 +63,8 @@ func (s *Session) waitForLock(take func(context.Context, journal.Holder) error, 
 			return err
 		}
 		held, isHeld := errors.AsType[*journal.LockedError](err)
-		if !isHeld || s.Elapsed()+lockPoll > s.LockTimeout || s.ReadCtx.Err() != nil {
+		isOutOfTime := s.Elapsed()+lockPoll > s.LockTimeout
+		if !isHeld || isOutOfTime || s.ReadCtx.Err() != nil {
 			return err
 		}
 		// The holder is unknown for a moment while the lock changes hands.

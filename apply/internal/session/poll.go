@@ -57,32 +57,45 @@ func NewPoller(v *View, p *plans.Plan, foresee func() time.Duration) *Poller {
 	poll := &Poller{Interval: time.Duration(partitions) * time.Second / partitionsPerSecond, foresee: foresee}
 	if foresee != nil {
 		poll.skip = config.Seconds(p.Estimate.Seconds).Duration() / skipsPerRehearsal
-		share := float64(partitions) / partitionsPerRehearsal
 		poll.idleWait = p.Apply.StallTimeout.Duration() / 4
-		poll.Interval = max(poll.Interval, config.Seconds(share*float64(p.Estimate.Seconds)).Duration())
+		// If one round reads 1 % of partitionsPerRehearsal, then it must cover 1 % of the estimated duration.
+		sharePerRound := float64(partitions) / partitionsPerRehearsal
+		timePerRound := config.Seconds(sharePerRound * float64(p.Estimate.Seconds)).Duration()
+		poll.Interval = max(poll.Interval, timePerRound)
 	}
 	return poll
 }
 
 // Next returns how long to wait before the next round. The argument changed is when something last
-// happened in the run.
-// The longer ago that is, the longer the wait.
+// happened in the run. The longer ago that is, the longer the wait.
 func (p *Poller) Next(now, changed time.Time) time.Duration {
 	quiet := now.Sub(changed)
 	// The wait has an upper limit. The limit is higher if reads are slow, or if a rehearsal is idle.
-	longest := max(LongestWait, 5*p.Cost, min(quiet/50, p.idleWait))
+	forSlowReads := 5 * p.Cost
+	forIdleRehearsal := min(quiet/50, p.idleWait)
+	longest := max(LongestWait, forSlowReads, forIdleRehearsal)
 	wait := min(ShortestWait+quiet/2, longest)
 	if p.foresee != nil && quiet > 0 {
-		// A real run notices a change half a wait late on average, so the rehearsal adds the same delay.
-		if next := p.foresee(); next > 0 {
-			longestJump := min(max(p.skip, quiet), p.idleWait)
-			wait = max(wait, min(next+LongestWait/2, longestJump))
-		}
+		wait = max(wait, p.jump(quiet))
 	}
 
 	// This is a token bucket. Each round costs one Interval, and up to burstRounds can be saved up.
-	p.budgetUsedUntil = Latest(p.budgetUsedUntil, now.Add(-burstRounds*p.Interval)).Add(p.Interval)
+	oldestSaved := now.Add(-burstRounds * p.Interval)
+	p.budgetUsedUntil = Latest(p.budgetUsedUntil, oldestSaved).Add(p.Interval)
 	return max(wait, p.budgetUsedUntil.Sub(now))
+}
+
+// jump returns how far a rehearsal can skip ahead toward the next change in the cluster, or 0 if it foresees none. The
+// argument quiet is the time since the last change.
+func (p *Poller) jump(quiet time.Duration) time.Duration {
+	untilChange := p.foresee()
+	if untilChange <= 0 {
+		return 0
+	}
+	// A real run notices a change half a wait late on average, so the rehearsal adds the same delay.
+	untilNoticed := untilChange + LongestWait/2
+	allowed := max(p.skip, quiet)
+	return min(untilNoticed, allowed, p.idleWait)
 }
 
 // Hurry shortens a wait from Next in a rehearsal, whose rounds can be minutes apart. As in a real run, moves must start
@@ -94,8 +107,8 @@ func (p *Poller) Hurry(wait time.Duration, wroteSettings bool, untilElections ti
 	}
 	needed := cmp.Or(untilElections, wait)
 	hasLongRounds := p.Interval > 2*LongestWait
-	// An added round never adds another one.
-	p.confirmsSettings = wroteSettings && hasLongRounds && !p.confirmsSettings
+	wasAddedRound := p.confirmsSettings // An added round never adds another one.
+	p.confirmsSettings = wroteSettings && hasLongRounds && !wasAddedRound
 	if p.confirmsSettings {
 		needed = LongestWait
 	}

@@ -86,6 +86,7 @@ func (s *Session) SnapshotOf(topics []string) (*state.Snapshot, error) {
 			return err
 		}
 		hasSizes := slices.ContainsFunc(last.Brokers, func(b state.Broker) bool { return b.LogDirs != nil })
+		// A retry cannot bring the size if no broker reports sizes, or if a partition has no leader.
 		sizeIsLate := func(t *state.Topic) bool { return hasSizes && !t.Size().Known && t.FirstLeaderless() < 0 }
 		for _, name := range topics {
 			t := last.Topic(name)
@@ -124,10 +125,11 @@ func (r Reading) add(from state.BrokerID, key temporary.Key, configs map[string]
 		return r
 	}
 	seen := temporary.Observed{Known: true, Deleted: deleted, Own: key.OwnValue(configs), Effective: configs[key.Name]}
+	agrees := r.Deleted == deleted && state.SameOverride(r.Own, seen.Own)
 	switch {
-	case len(r.Brokers) == 0:
+	case len(r.Brokers) == 0: // This is the first answer.
 		r.Observed = seen
-	case !r.Known, r.Deleted != deleted, !state.SameOverride(r.Own, seen.Own):
+	case r.IsDisputed(), !agrees:
 		r.Observed = temporary.Observed{}
 	case topicconfig.IntValue(seen.Effective.Value) > r.Number():
 		// Brokers can have different defaults. For the min ISR, the highest one is the safe choice.
@@ -160,7 +162,8 @@ func (s *Session) ReadConfigs(
 			configs, errs := s.Cluster.ConfigsFrom(s.ReadCtx, id, resources, names)
 			mu.Lock()
 			defer mu.Unlock()
-			i := 0 // The keys and the resources are in the same order.
+			// The keys are sorted by resource, so each key belongs to resources[i] or to the resource after it.
+			i := 0
 			for _, key := range keys {
 				if resources[i] != key.Resource() {
 					i++

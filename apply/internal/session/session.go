@@ -1,7 +1,6 @@
 package session
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -145,7 +144,7 @@ func (s *Session) TimeLeft() time.Duration {
 	if s.MaxDuration == 0 {
 		return 0
 	}
-	return max(s.MaxDuration-s.Elapsed(), time.Nanosecond)
+	return max(s.MaxDuration-s.Elapsed(), time.Nanosecond) // A limit that has passed must not look like none.
 }
 
 // LimitTo calls the function work with a time limit, which counts from s.Began. A limit of 0 means none.
@@ -155,7 +154,8 @@ func (s *Session) LimitTo(maxDuration time.Duration, work func() error) error {
 	s.MaxDuration = maxDuration
 	defer func() { s.MaxDuration = 0 }()
 	if s.IsRealTime() && maxDuration > 0 {
-		defer time.AfterFunc(s.TimeLeft(), s.interrupt).Stop()
+		timer := time.AfterFunc(s.TimeLeft(), s.interrupt)
+		defer timer.Stop()
 	}
 	return work()
 }
@@ -175,7 +175,10 @@ func (s *Session) AllowCleanUp() (done func()) {
 
 // Sleep waits for d on the session's clock, or until the run must stop. It returns StopReason.
 func (s *Session) Sleep(d time.Duration) error {
-	_ = s.Clock.Sleep(s.ReadCtx, min(d, cmp.Or(s.TimeLeft(), d)))
+	if left := s.TimeLeft(); left > 0 {
+		d = min(d, left)
+	}
+	_ = s.Clock.Sleep(s.ReadCtx, d)
 	return s.StopReason()
 }
 
@@ -280,19 +283,21 @@ func (s *Session) checkLock() error {
 // send sends a write, and returns one error for each of its n items.
 func (s *Session) send(n int, send func(ctx context.Context) ([]error, error)) ([]error, error) {
 	s.Wrote = true
-	errs, failed := send(s.writeCtx)
-	if failed != nil {
-		if s.Ctx.Err() != nil {
-			return nil, errInterrupted // The next run finds out whether the write was carried out.
-		}
-		// A write can consist of several requests. If only some of them were refused, keep the results of
-		// the items, so that those that succeeded do not count as refused.
-		isPartial := OutcomeOf(failed) != Unanswered && len(errs) == n && errors.Join(errs...) != nil
-		if !isPartial {
-			errs = slices.Repeat([]error{failed}, n)
-		}
+	errs, requestErr := send(s.writeCtx)
+	if requestErr == nil {
+		return errs, nil
 	}
-	return errs, nil
+	if s.Ctx.Err() != nil {
+		return nil, errInterrupted // The next run finds out whether the write was carried out.
+	}
+	// A write can consist of several requests. If only some of them were refused, keep the results of
+	// the items, so that those that succeeded do not count as refused.
+	wasRefused := OutcomeOf(requestErr) != Unanswered
+	hasItemErrors := len(errs) == n && errors.Join(errs...) != nil
+	if wasRefused && hasItemErrors {
+		return errs, nil
+	}
+	return slices.Repeat([]error{requestErr}, n), nil
 }
 
 // answerTo returns the journal's form of the errors of a write.

@@ -51,36 +51,48 @@ func (s *Settings) noteLatest(key temporary.Key, v *wantedValue) {
 	}
 }
 
-// doubtRemoval handles a confirmed value for which brokers show the earlier value again. That proves a removal only if
-// one of these brokers has shown ballast's value, and cannot be showing ballast's own restore late. Without proof, the
-// value is written again, and nobody is blamed.
-func (s *Settings) doubtRemoval(v *wantedValue, record *temporary.Setting) {
+// resendUnlessRemoved handles a value that was confirmed, if brokers now show the value from before ballast's write.
+// Either somebody has removed ballast's value, or these brokers are behind. Unless a removal is certain, the value
+// counts as unconfirmed again. It is then written once more, without a warning.
+func (s *Settings) resendUnlessRemoved(v *wantedValue, record *temporary.Setting) {
 	showsPrior := record != nil && v.reading.Known && state.SameOverride(v.reading.Own, record.Prior)
 	if !v.attempt.Confirmed || !showsPrior {
 		return
 	}
 	now := s.session.Clock.Now()
-	hasWitness := state.Overlap(v.reading.Brokers, v.witnesses)
-	if !hasWitness || now.Before(v.restoreShowsBy) {
+	hadShownValue := state.Overlap(v.reading.Brokers, v.witnesses)
+	mayShowOwnRestore := now.Before(v.restoreShowsBy)
+	isCertainlyRemoved := hadShownValue && !mayShowOwnRestore
+	if !isCertainlyRemoved {
 		v.attempt.Confirmed = false
 		v.resendAt = now
 	}
 }
 
-// decide is temporary.Set for the last reading of a value. Usually nothing is written while brokers disagree. But if
-// some of them are late to show ballast's last throttle, the write of the next one must not wait for them.
+// decide returns what temporary.Set says to do, given the last reading of a value. Usually nothing is written while
+// brokers disagree. But a new throttle must not wait for brokers that are only late to show the previous throttle.
 func (s *Settings) decide(
 	key temporary.Key, v *wantedValue, record *temporary.Setting,
 ) (temporary.Action, temporary.Setting) {
-	isOwnThrottle := record != nil && !record.IsMinISR() && !record.Restored && !v.lost
-	lastIsLate := s.isLatestRecent(v) && s.session.View.At.Sub(v.latestAt) >= session.LateAfter
-	if v.reading.IsDisputed() && isOwnThrottle && lastIsLate && v.latest != v.Value {
-		assumed := temporary.Observed{Known: true, Own: record.Latest()}
+	if v.reading.IsDisputed() && s.replacesLateThrottle(v, record) {
+		assumed := temporary.Observed{Known: true, Own: record.Latest()} // All brokers will show this once they catch up.
 		if action, next := temporary.Set(key, record, v.Value, assumed, v.attempt); action == temporary.Write {
 			return action, next
 		}
 	}
 	return temporary.Set(key, record, v.Value, v.reading.Observed, v.attempt)
+}
+
+// replacesLateThrottle reports whether v is a new value for one of ballast's throttles, and brokers can be late to show
+// the previous value.
+func (s *Settings) replacesLateThrottle(v *wantedValue, record *temporary.Setting) bool {
+	if record == nil || record.IsMinISR() {
+		return false
+	}
+	isStillSet := !record.Restored && !v.lost
+	isNewValue := v.Value != v.latest
+	canBeLate := s.isLatestRecent(v) && s.session.View.At.Sub(v.latestAt) >= session.LateAfter
+	return isStillSet && isNewValue && canBeLate
 }
 
 // forgottenRecord is the record of a setting that this run has restored, and has removed from the journal.
@@ -89,14 +101,16 @@ type forgottenRecord struct {
 	at time.Time
 }
 
-// recordFor is like recordOf, but also returns a record that was forgotten a moment ago, if it explains what the
-// brokers show. Otherwise ballast's own old value would count as in place, or be restored as somebody else's.
+// recordFor returns the record that explains the value that brokers show, or nil. Usually that is the journal's record.
+// But a broker that is behind can still show a value that ballast has just restored, so recordFor also looks in
+// s.forgotten. Otherwise that stale value would count as in place, or be saved as the value to restore.
 func (s *Settings) recordFor(key temporary.Key, shown *string) *temporary.Setting {
 	if record := s.recordOf(key); record != nil {
 		return s.ours.WithShown(record, shown)
 	}
 	old, isKnown := s.forgotten[key]
-	if !isKnown || s.session.Clock.Now().Sub(old.at) >= state.LagTimeout || old.IsOfDeletedTopic(s.topicOf(key)) {
+	isRecent := isKnown && s.session.Clock.Now().Sub(old.at) < state.LagTimeout
+	if !isRecent || old.IsOfDeletedTopic(s.topicOf(key)) {
 		return nil
 	}
 	if record := s.ours.WithShown(&old.Setting, shown); record.IsOurs(shown) || state.SameOverride(shown, old.Prior) {
@@ -105,18 +119,27 @@ func (s *Settings) recordFor(key temporary.Key, shown *string) *temporary.Settin
 	return nil
 }
 
-// awaitsOwnValue reports whether the release of a setting must wait, because brokers have not shown ballast's value
-// yet. Its record stays until they have, so that a later run recognizes the value. The restore only waits briefly,
-// which makes the value visible for long enough to be read.
-func (s *Settings) awaitsOwnValue(record temporary.Setting, seen session.Reading) bool {
+// noteShown removes a setting from s.unshown once brokers agree that it no longer has its prior value.
+func (s *Settings) noteShown(record temporary.Setting, seen session.Reading) {
 	showsPrior := !seen.Deleted && state.SameOverride(seen.Own, record.Prior)
 	if seen.Known && !showsPrior {
 		delete(s.unshown, record.Key)
 	}
-	waited := s.session.Clock.Now().Sub(s.unshown[record.Key])
+}
+
+// awaitsOwnValue reports whether the release of a setting must wait, because brokers have not shown ballast's value
+// yet.
+func (s *Settings) awaitsOwnValue(record temporary.Setting) bool {
+	acceptedAt, isUnshown := s.unshown[record.Key]
+	if !isUnshown {
+		return false
+	}
+	waited := s.session.Clock.Now().Sub(acceptedAt)
 	if record.Restored {
+		// The value can still appear. Keep the record, so that a later run recognizes the value as ballast's.
 		return waited < state.LagTimeout
 	}
+	// Delay the restore briefly, so that brokers show the value for long enough to be read.
 	return waited < session.LateAfter
 }
 

@@ -29,7 +29,8 @@ func KeysOf(records []temporary.Setting) []temporary.Key {
 
 func isThrottle(record temporary.Setting) bool { return !record.IsMinISR() }
 
-// topicOfMinISR returns the topic of a min ISR setting, and "" for a throttle.
+// topicOfMinISR returns the topic of a min ISR setting, and "" for a throttle. It makes
+// session.ConfirmedByOthers check only the min ISR settings.
 func topicOfMinISR(record temporary.Setting) string {
 	if record.IsMinISR() {
 		return record.Of
@@ -80,8 +81,8 @@ func (s *Settings) Remaining() (throttles []event.ThrottleChange, holds []HeldMi
 	records := lists.Filter(s.session.Recorded.SortedSettings(), s.reachable)
 	for _, record := range lists.Filter(records, temporary.Setting.IsMinISR) {
 		held := HeldMinISR{Topic: record.Of, Undo: record.UndoCommand()}
-		if h := s.blockers[record.Key]; h != nil {
-			held.Why = h.String()
+		if blocker := s.blockers[record.Key]; blocker != nil {
+			held.Why = blocker.String()
 		}
 		holds = append(holds, held)
 	}
@@ -89,8 +90,8 @@ func (s *Settings) Remaining() (throttles []event.ThrottleChange, holds []HeldMi
 }
 
 // ReleaseAll restores all settings except the wanted ones, and waits until the brokers show that. A
-// setting that is not restored within restoreTimeout stays in the journal. That is not an error. Brokers that are
-// behind get state.LagTimeout.
+// setting that is not restored within restoreTimeout stays in the journal. That is not an error. If brokers are
+// only behind, ReleaseAll waits for up to state.LagTimeout instead.
 func (s *Settings) ReleaseAll(wanted temporary.Wanted) error {
 	began := s.session.Clock.Now()
 	var lag session.LagReporter
@@ -136,7 +137,8 @@ func (s *Settings) markReturnedBrokers() {
 	if len(down) == 0 {
 		return
 	}
-	answers := s.session.Cluster.MetadataFromTwo(s.session.ReadCtx, s.session.View.LiveBrokers(), []string{})
+	noTopics := []string{}
+	answers := s.session.Cluster.MetadataFromTwo(s.session.ReadCtx, s.session.View.LiveBrokers(), noTopics)
 	for id, key := range down {
 		showsAlive := func(answer *state.Snapshot) bool { return answer.Broker(id) != nil && answer.Broker(id).Alive }
 		if slices.ContainsFunc(answers, showsAlive) {
@@ -155,7 +157,7 @@ func (s *Settings) release(records []temporary.Setting) error {
 	if err != nil {
 		return err
 	}
-	var restore, restored []temporary.Setting
+	var toRestore, restored []temporary.Setting
 	var finished []temporary.Key
 	s.lateRestores = nil
 	for _, record := range records {
@@ -166,12 +168,13 @@ func (s *Settings) release(records []temporary.Setting) error {
 			record.Prior = nil
 		}
 		action := s.releaseAction(record, seen)
-		if (action == temporary.Restore || action == temporary.Wait) && s.isRestoreLate(record.Key, seen) {
+		isUnfinished := action == temporary.Restore || action == temporary.Wait
+		if isUnfinished && s.isRestoreLate(record.Key, seen) {
 			s.lateRestores = append(s.lateRestores, record.Key)
 		}
 		switch action {
 		case temporary.Restore:
-			restore = append(restore, record)
+			toRestore = append(toRestore, record)
 		case temporary.Forget:
 			finished = append(finished, record.Key)
 			if !seen.Deleted && !isOfDeletedTopic {
@@ -180,17 +183,7 @@ func (s *Settings) release(records []temporary.Setting) error {
 			}
 		case temporary.Yield:
 			finished = append(finished, record.Key)
-			change := event.ThrottleChange{
-				Resource: record.Resource(),
-				Name:     record.Name,
-				Before:   record.Prior,
-				After:    seen.Own,
-			}
-			s.session.Emit(event.Event{
-				Kind:      event.ThrottleLeft,
-				Message:   fmt.Sprintf("Kept %s, because somebody has changed it", record.Key),
-				Throttles: []event.ThrottleChange{change},
-			})
+			s.reportKept(record, seen)
 		case temporary.Wait, temporary.InPlace, temporary.Write, temporary.PutBack, temporary.Correct:
 			// Wait leaves the setting for the next call. The other actions never come from releaseAction.
 		}
@@ -199,15 +192,31 @@ func (s *Settings) release(records []temporary.Setting) error {
 	if err := s.Forget(finished); err != nil {
 		return err
 	}
-	restore = session.ConfirmedByOthers(s.session, restore, topicOfMinISR)
-	errs, err := s.Alter(journal.OpRestore, restore, PriorValue)
-	for i := range errs {
-		s.restoring[restore[i].Key] = s.session.Clock.Now().Add(ResendAfter(errs[i]))
-		if errs[i] == nil && s.restoredAt[restore[i].Key].IsZero() {
-			s.restoredAt[restore[i].Key] = s.session.Clock.Now()
+	return s.writePriorValues(toRestore)
+}
+
+// writePriorValues sends the restores of the given settings, and notes when to send them again.
+func (s *Settings) writePriorValues(records []temporary.Setting) error {
+	records = session.ConfirmedByOthers(s.session, records, topicOfMinISR)
+	errs, err := s.Alter(journal.OpRestore, records, PriorValue)
+	for i, answer := range errs {
+		key := records[i].Key
+		s.restoring[key] = s.session.Clock.Now().Add(ResendAfter(answer))
+		if answer == nil && s.restoredAt[key].IsZero() {
+			s.restoredAt[key] = s.session.Clock.Now()
 		}
 	}
 	return err
+}
+
+// reportKept reports that a setting is not restored, because somebody else has changed it.
+func (s *Settings) reportKept(record temporary.Setting, seen session.Reading) {
+	change := event.ThrottleChange{Resource: record.Resource(), Name: record.Name, Before: record.Prior, After: seen.Own}
+	s.session.Emit(event.Event{
+		Kind:      event.ThrottleLeft,
+		Message:   fmt.Sprintf("Kept %s, because somebody has changed it", record.Key),
+		Throttles: []event.ThrottleChange{change},
+	})
 }
 
 // releaseAction decides what to do with a setting that is no longer needed. It follows temporary.Release,
@@ -217,7 +226,8 @@ func (s *Settings) releaseAction(record temporary.Setting, seen session.Reading)
 	if record.IsOfDeletedTopic(s.topicOf(record.Key)) {
 		return s.releaseOfDeletedTopic(record, seen)
 	}
-	if s.awaitsOwnValue(record, seen) {
+	s.noteShown(record, seen)
+	if s.awaitsOwnValue(record) {
 		return temporary.Wait
 	}
 	inherited := 0

@@ -37,10 +37,12 @@ type Settings struct {
 	inUse map[temporary.Key]*wantedValue
 	// restoring has the earliest time at which each setting's restore can be sent again.
 	restoring map[temporary.Key]time.Time
-	// restoredAt is when Kafka first accepted each setting's restore. unshown is when it accepted the latest value
-	// of each setting that brokers have not shown yet. For these and for forgotten, see lag.go.
-	restoredAt, unshown map[temporary.Key]time.Time
-	forgotten           map[temporary.Key]forgottenRecord
+	// restoredAt is when Kafka first accepted each setting's restore.
+	restoredAt map[temporary.Key]time.Time
+	// unshown has the settings whose latest value brokers have not shown yet, with the time when Kafka accepted it.
+	unshown map[temporary.Key]time.Time
+	// forgotten has the settings that this run has restored. Brokers that are behind can still show them: see lag.go.
+	forgotten map[temporary.Key]forgottenRecord
 	// lateRestores lists the settings whose restore the brokers were late to show in the last call of release.
 	lateRestores []temporary.Key
 	// blockers has the closed gates that prevent the restore of a min ISR.
@@ -77,7 +79,7 @@ type wantedValue struct {
 	witnesses []state.BrokerID
 	// reading is what brokers have answered last.
 	reading session.Reading
-	// latest is the last wanted value that Kafka has accepted, and latestAt is when it first did.
+	// latest is the last wanted value that Kafka has accepted, and latestAt is when Kafka first accepted it.
 	latest   string
 	latestAt time.Time
 	// restoreShowsBy is the time until which brokers can still show an earlier restore of the setting.
@@ -87,13 +89,16 @@ type wantedValue struct {
 	// resendAt is when to write the value again if it is still not visible. It is zero before the first
 	// write.
 	resendAt time.Time
-	// accepted is when Kafka accepted the value. It is reset once brokers show a value for the config. See
-	// noteAccepted.
+
+	// The next three fields detect a cluster that accepts a value, but drops it. See noteAccepted and Gate.
+	//
+	// accepted is when Kafka accepted the value. It is reset once brokers show any value for the config.
 	accepted time.Time
 	// resent is true if accepted is the time of the second write.
 	resent bool
 	// missing is when brokers last agreed that the config is not set.
 	missing time.Time
+
 	// announce is true if the value was written, and no event has reported that yet.
 	announce bool
 	// blocker says why the value cannot be written now.
@@ -111,8 +116,8 @@ type wantedValue struct {
 const (
 	// verifyEvery is how often confirmed values are read again, to notice changes by others.
 	verifyEvery = 5 * time.Second
-	// droppedAfter is how long all brokers must lack a value that is no longer just late. The run then assumes that
-	// the cluster has dropped it, as some hosted clusters do.
+	// droppedAfter is the least time for which brokers must lack an accepted value, before the run assumes that the
+	// cluster has dropped it. Some hosted clusters do that.
 	droppedAfter = 30 * time.Second
 	// releaseEvery is how often unused settings are restored during a run.
 	releaseEvery = time.Second
@@ -170,13 +175,16 @@ func (s *Settings) Gate(name string, key temporary.Key, brokers ...state.BrokerI
 	if v == nil {
 		return nil
 	}
-	late := state.Without(s.session.View.Live(brokers), v.shownBy)
+	if v.blocker != nil {
+		return v.blocker
+	}
+	unconfirmed := state.Without(s.session.View.Live(brokers), v.shownBy)
 	waited := s.session.View.At.Sub(v.since)
 	switch {
-	case v.blocker != nil, len(late) == 0:
-		return v.blocker
-	case s.isLate(v, late) && waited > max(session.LateAfter, s.session.Poll.Rounds(2)):
-		return lagBlocker(key, v, late)
+	case len(unconfirmed) == 0:
+		return nil
+	case s.isLate(v, unconfirmed) && waited > max(session.LateAfter, s.session.Poll.Rounds(2)):
+		return lagBlocker(key, v, unconfirmed)
 	case waited <= max(session.MetadataGracePeriod, s.session.Poll.Rounds(2)):
 		return nil
 	}
@@ -186,7 +194,7 @@ func (s *Settings) Gate(name string, key temporary.Key, brokers ...state.BrokerI
 			"the cluster accepted %s, but does not show it, and may have dropped it. No copy starts without it", key).
 			With(plans.HostedAdvice).LastingIf(true)
 	}
-	return event.ClusterBlocker(name, late[0], "Check the logs of the brokers.",
+	return event.ClusterBlocker(name, unconfirmed[0], "Check the logs of the brokers.",
 		"%s is not in effect yet. No copy starts without it", key)
 }
 
@@ -246,8 +254,11 @@ func (s *Settings) PrepareToStop(wanted temporary.Wanted) error {
 	s.track(wanted)
 	for range tries {
 		decisions, err := s.compare(alsoConfirmed)
-		if err != nil || len(decisions)+len(s.LostThrottles()) == 0 {
+		if err != nil {
 			return err
+		}
+		if len(decisions) == 0 && len(s.LostThrottles()) == 0 {
+			return nil
 		}
 		if err := cmp.Or(s.set(decisions), s.session.Sleep(pause)); err != nil {
 			return err
@@ -267,7 +278,8 @@ func (s *Settings) Establish(wanted temporary.Wanted) error {
 		if err != nil {
 			return err
 		}
-		missing := lists.Filter(slices.SortedFunc(maps.Keys(s.inUse), temporary.Key.Compare), func(key temporary.Key) bool {
+		keys := slices.SortedFunc(maps.Keys(s.inUse), temporary.Key.Compare)
+		missing := lists.Filter(keys, func(key temporary.Key) bool {
 			return !s.InPlace(key, s.inUse[key].Value, s.inUse[key].Brokers...)
 		})
 		if len(missing) == 0 {
@@ -295,6 +307,7 @@ func (s *Settings) LostThrottles() []temporary.Key {
 
 // track makes inUse match the wanted values. A value that has changed must be confirmed again.
 func (s *Settings) track(wanted temporary.Wanted) {
+	// A value that the run has given up on stays, so that its blocker lasts for the rest of the run.
 	maps.DeleteFunc(s.inUse, func(key temporary.Key, v *wantedValue) bool { return wanted[key].Value == "" && !v.yielded })
 	for key, w := range wanted {
 		if w.Value == "" {
@@ -305,7 +318,9 @@ func (s *Settings) track(wanted temporary.Wanted) {
 			v = &wantedValue{}
 			s.inUse[key] = v
 		}
-		if v.Value == "" || s.InPlace(key, v.Value, v.Brokers...) {
+		// At this point, v still has the value that the previous round wanted.
+		isNew := v.Value == ""
+		if isNew || s.InPlace(key, v.Value, v.Brokers...) {
 			v.since = s.session.View.At
 		}
 		if v.Value != w.Value {
@@ -339,18 +354,16 @@ const (
 	alsoConfirmed   = true
 )
 
-// brokersToAsk returns the brokers from which compare reads each value. It also notes that the value of a recreated
-// topic is not lost.
+// brokersToAsk returns the brokers from which compare reads each value.
 func (s *Settings) brokersToAsk(verify bool) map[temporary.Key][]state.BrokerID {
 	ask := map[temporary.Key][]state.BrokerID{}
 	for key, v := range s.inUse {
 		live := s.session.View.Live(v.Brokers)
 		unconfirmed := state.Without(live, v.shownBy)
+		cannotWrite := v.yielded || s.session.Clock.Now().Before(v.refusedUntil)
 		switch {
-		case s.isRecreated(key):
-			v.lost = false // The topic was created again, and none of ballast's copies runs in the new one.
-		case v.yielded, len(live) == 0, s.session.Clock.Now().Before(v.refusedUntil):
-			// It cannot be written or confirmed now, so it is not read.
+		case cannotWrite, s.isRecreated(key), len(live) == 0:
+			continue
 		case len(unconfirmed) > 0:
 			ask[key] = live
 		case verify:
@@ -363,6 +376,11 @@ func (s *Settings) brokersToAsk(verify bool) map[temporary.Key][]state.BrokerID 
 // compare reads the values that are not confirmed yet, and returns a decision for each one that needs a
 // write. If verify is true, it also reads each confirmed value again from one broker.
 func (s *Settings) compare(verify bool) ([]decision, error) {
+	for key, v := range s.inUse {
+		if v.lost && s.isRecreated(key) {
+			v.lost = false // The topic was created again, and none of ballast's copies runs in the new one.
+		}
+	}
 	ask := s.brokersToAsk(verify)
 	keys := slices.SortedFunc(maps.Keys(ask), temporary.Key.Compare)
 	shown, err := s.session.ReadConfigs(keys, ask)
@@ -373,26 +391,17 @@ func (s *Settings) compare(verify bool) ([]decision, error) {
 	var confirmed []temporary.Setting
 	for _, key := range keys {
 		v := s.inUse[key]
-		v.reading = shown[key]
+		v.noteReading(shown[key], s.session.Clock.Now())
 		record := s.recordFor(key, shown[key].Own)
 		if record != nil && record.Restored {
 			v.restoreShowsBy = s.session.Clock.Now().Add(state.LagTimeout)
 		}
-		s.doubtRemoval(v, record)
+		s.resendUnlessRemoved(v, record)
 		v.attempt.InTransit = s.session.Clock.Now().Before(v.resendAt)
 		action, next := s.decide(key, v, record)
-		if shown[key].Known && shown[key].Own == nil {
-			v.missing = s.session.Clock.Now()
-		} else if shown[key].Known {
-			v.accepted = time.Time{}
-		}
 		switch {
 		case action == temporary.InPlace:
-			v.attempt.Confirmed = true
-			v.lost = false
-			v.blocker = nil
-			v.shownBy = state.Union(v.shownBy, shown[key].Brokers...)
-			v.witnesses = state.Union(v.witnesses, shown[key].Brokers...)
+			v.noteConfirmed(shown[key].Brokers)
 			delete(s.unshown, key)
 			if v.announce {
 				v.announce = false
@@ -400,7 +409,9 @@ func (s *Settings) compare(verify bool) ([]decision, error) {
 			}
 		case action != temporary.Wait:
 			v.shownBy = nil
-			v.lost = v.lost || action != temporary.Write // Any other action answers somebody else's change.
+			if isChangedByOthers := action != temporary.Write; isChangedByOthers {
+				v.lost = true
+			}
 			decisions = append(decisions, decision{key: key, action: action, next: next, shown: shown[key]})
 		}
 	}
@@ -408,19 +419,41 @@ func (s *Settings) compare(verify bool) ([]decision, error) {
 	return decisions, nil
 }
 
+// noteReading stores what brokers have just answered.
+func (v *wantedValue) noteReading(r session.Reading, now time.Time) {
+	v.reading = r
+	if !r.Known {
+		return
+	}
+	if r.Own == nil {
+		v.missing = now
+	} else {
+		v.accepted = time.Time{}
+	}
+}
+
+// noteConfirmed notes that the given brokers show the wanted value.
+func (v *wantedValue) noteConfirmed(brokers []state.BrokerID) {
+	v.attempt.Confirmed = true
+	v.lost = false
+	v.blocker = nil
+	v.shownBy = state.Union(v.shownBy, brokers...)
+	v.witnesses = state.Union(v.witnesses, brokers...)
+}
+
 // set carries out the decisions of compare. It returns an error if somebody keeps changing a throttle,
 // because the run can then no longer control its copies.
 func (s *Settings) set(decisions []decision) error {
 	var values []temporary.Setting
-	var yielded error
+	var changedTwice error
 	for _, d := range s.withoutRecreated(decisions) {
 		switch {
 		case d.key.IsMinISR():
-			if !s.mayLowerMinISR(d) {
+			if !s.prepareToLowerMinISR(d) {
 				continue
 			}
 		case d.action == temporary.Yield:
-			yielded = fmt.Errorf("somebody has changed %s twice", d.key)
+			changedTwice = fmt.Errorf("somebody has changed %s twice", d.key)
 			continue
 		case d.action != temporary.Write:
 			s.noteCorrection(d)
@@ -437,7 +470,7 @@ func (s *Settings) set(decisions []decision) error {
 	if err := s.write(covered); err != nil {
 		return err
 	}
-	return cmp.Or(s.write(others), yielded)
+	return cmp.Or(s.write(others), changedTwice)
 }
 
 // write writes the latest value of each record, and notes when to send it again. If Kafka rejects a
@@ -466,10 +499,13 @@ func (s *Settings) write(values []temporary.Setting) error {
 		if session.OutcomeOf(errs[i]) != session.Rejected || errors.Is(errs[i], kerr.UnknownTopicOrPartition) {
 			continue
 		}
+		// Blocking new moves is enough only if no copy runs unthrottled. So the rejected value must be for a move that
+		// has not started, or an earlier value must still be in place.
+		copiesStayThrottled := !v.lost && (v.Awaited || v.attempt.Confirmed)
 		switch {
 		case value.IsMinISR():
 			v.giveUp("Kafka refuses to lower %s, so a copy would stop its producers: %v", value.Key, errs[i])
-		case value.Type == state.TopicResource && !v.lost && (v.Awaited || v.attempt.Confirmed):
+		case value.Type == state.TopicResource && copiesStayThrottled:
 			v.refusedUntil = s.Written.Add(refusedFor)
 			v.blocker = event.ClusterBlocker(ThrottleGate, event.NoBroker, "Fix the cause of that error, and apply again.",
 				"Kafka refuses the throttle of topic %q, and no copy starts without its throttle: %v",
@@ -482,8 +518,10 @@ func (s *Settings) write(values []temporary.Setting) error {
 }
 
 // noteAccepted notes that Kafka has accepted the value. The argument patience is how long the value can
-// stay invisible before Gate treats it as dropped by the cluster. Another tool may have removed a
-// throttle, so a throttle is written once more halfway through, which restarts the wait.
+// stay invisible before Gate treats it as dropped by the cluster.
+//
+// A throttle can also be invisible because another tool has removed it. So it is written again after half of that
+// time. The second write restarts the wait, but later writes do not.
 func (v *wantedValue) noteAccepted(key temporary.Key, now time.Time, patience time.Duration) {
 	switch {
 	case v.accepted.IsZero():
@@ -511,9 +549,10 @@ func (s *Settings) noteCorrection(d decision) {
 	v.warned = true
 }
 
-// mayLowerMinISR reports whether a min ISR can be lowered now. Before the first write, it emits an event
-// with the command that undoes the change, in case the journal gets lost.
-func (s *Settings) mayLowerMinISR(d decision) bool {
+// prepareToLowerMinISR checks whether a min ISR can be lowered now. If not, it sets the value's blocker and returns
+// false. Before the first write, it emits an event with the command that undoes the change, in case the journal gets
+// lost.
+func (s *Settings) prepareToLowerMinISR(d decision) bool {
 	v := s.inUse[d.key]
 	if d.action == temporary.Yield {
 		v.giveUp("somebody has changed %s during the copies", d.key)
@@ -526,7 +565,7 @@ func (s *Settings) mayLowerMinISR(d decision) bool {
 	if d.shown.Own == nil {
 		s.inherited[d.key.Of] = d.shown.Number()
 	}
-	if v.resendAt.IsZero() {
+	if isFirstWrite := v.resendAt.IsZero(); isFirstWrite {
 		s.session.Emit(event.Event{
 			Kind:    event.MinISRHeld,
 			Address: plans.TopicAddress(d.key.Of),
@@ -556,6 +595,7 @@ func (s *Settings) Alter(
 	if len(records) == 0 {
 		return nil, nil
 	}
+	// The records of one resource share an item of the request. For each record, alterOf has the index of that item.
 	var alters []state.AlterConfigs
 	alterOf := make([]int, len(records))
 	for i, record := range records {

@@ -50,10 +50,14 @@ func (s *Settings) withoutRecreated(decisions []decision) []decision {
 	answers := s.session.Cluster.MetadataFromTwo(s.session.ReadCtx, s.session.View.LiveBrokers(), topics)
 	return lists.Filter(decisions, func(d decision) bool {
 		viewed := s.topicOf(d.key)
-		return viewed == nil || !slices.ContainsFunc(answers, func(answer *state.Snapshot) bool {
+		if viewed == nil {
+			return true
+		}
+		showsOtherID := func(answer *state.Snapshot) bool {
 			t := answer.Topic(viewed.Name)
 			return t != nil && t.HasDifferentID(viewed)
-		})
+		}
+		return !slices.ContainsFunc(answers, showsOtherID)
 	})
 }
 
