@@ -26,8 +26,8 @@ func (r Reading) Ratio() float64 {
 	return float64(r.Delay-r.Before) / float64(r.Limit-r.Before)
 }
 
-// NearLimit is the [Reading.Ratio] above which producers are probably queueing. If their own writes fill a
-// link, the measured delay stops growing at about its limit, while their backlog keeps growing.
+// NearLimit is the [Reading.Ratio] above which producers are probably queueing. It is below 1 for this reason:
+// if the producers' own writes fill a link, the measured delay levels off near the limit while their queue grows.
 const NearLimit = 0.7
 
 // Monitor follows the write delay of brokers.
@@ -98,7 +98,7 @@ func (m *Monitor) MeasureBaseline(ctx context.Context, cluster *state.Snapshot, 
 	m.baseline = map[state.BrokerID]time.Duration{}
 	for id, list := range delays {
 		slices.Sort(list)
-		m.baseline[id] = mean(list)
+		m.baseline[id] = meanWithoutHighest(list)
 	}
 	m.usual = median(slices.Sorted(maps.Values(m.baseline)))
 	return nil
@@ -107,10 +107,13 @@ func (m *Monitor) MeasureBaseline(ctx context.Context, cluster *state.Snapshot, 
 // median returns the middle value of a sorted list. If there are two, it returns the lower one.
 func median(sorted []time.Duration) time.Duration { return sorted[(len(sorted)-1)/2] }
 
-// mean returns the mean of a sorted list without its highest delay, which can come from a pause of the
+// meanWithoutHighest returns the mean of a sorted list without its highest delay, which can come from a pause of the
 // broker. A median would not do: it is 0 if producers write less often than probes are taken.
-func mean(sorted []time.Duration) (sum time.Duration) {
-	sorted = sorted[:max(len(sorted)-1, 1)]
+func meanWithoutHighest(sorted []time.Duration) time.Duration {
+	if len(sorted) > 1 {
+		sorted = sorted[:len(sorted)-1]
+	}
+	var sum time.Duration
 	for _, delay := range sorted {
 		sum += delay
 	}
@@ -147,7 +150,9 @@ func (m *Monitor) Measure(
 		again, err = m.probe(ctx, cluster, brokers)
 		for _, id := range unconfirmed {
 			r, measured := again[id]
-			isStillHigh, isGone := r.Ratio() > 1, r.Ratio() <= NearLimit
+			// A reading between NearLimit and the limit decides nothing, so the earlier, higher reading stays.
+			isStillHigh := r.Ratio() > 1
+			isGone := r.Ratio() <= NearLimit
 			if measured && (isStillHigh || isGone) {
 				readings[id] = r
 			}

@@ -345,8 +345,8 @@ func TestTheMeanLeavesOutThePauseAndTheMedianIsTheLowerOne(t *testing.T) {
 		sorted       []time.Duration
 		mean, median time.Duration
 	}{{[]time.Duration{4}, 4, 4}, {[]time.Duration{4, 900}, 4, 4}, {[]time.Duration{2, 6, 900}, 4, 6}, {[]time.Duration{0, 0, 9, 900}, 3, 0}} {
-		if mean(c.sorted) != c.mean || median(c.sorted) != c.median {
-			t.Errorf("%v: mean %s, median %s", c.sorted, mean(c.sorted), median(c.sorted))
+		if meanWithoutHighest(c.sorted) != c.mean || median(c.sorted) != c.median {
+			t.Errorf("%v: mean %s, median %s", c.sorted, meanWithoutHighest(c.sorted), median(c.sorted))
 		}
 	}
 }

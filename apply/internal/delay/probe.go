@@ -164,8 +164,9 @@ func (p probe) compare(ctx context.Context, l *leaderProbe, waited time.Duration
 			l.delays[tp] = min(waited, p.longest)
 		case isOver:
 			l.delays[tp] = p.longest
-		case reported:
-			continue // It keeps waiting. A partition that is not reported is dropped, without a delay.
+		case !reported: // Its delay stays unknown.
+		default:
+			continue // It keeps waiting.
 		}
 		delete(l.waiting, tp)
 	}

@@ -24,7 +24,7 @@ type sampler struct {
 	ends      map[state.TopicPartition]int64     // the last log end of each partition
 	written   map[state.TopicPartition]time.Time // when each partition last had a write
 	lastWrite time.Time                          // when any partition last had a write
-	turn      int
+	turn      int                                // how often the rotating sample has changed
 	turnedAt  time.Time
 }
 
@@ -38,7 +38,9 @@ func (s *sampler) choose(
 	}
 	chosen := map[state.TopicPartition]*state.Partition{}
 	for _, c := range s.candidatesOf(now, cluster, brokers) {
-		for _, at := range slices.Concat(spread(c.busy, 0), spread(c.all, s.turn)) {
+		fixed := spread(c.busy, 0)
+		rotating := spread(c.all, s.turn)
+		for _, at := range slices.Concat(fixed, rotating) {
 			t := &cluster.Topics[at.topic]
 			p := &t.Partitions[at.partition]
 			chosen[state.TopicPartition{Topic: t.Name, Partition: p.ID}] = p
@@ -63,7 +65,8 @@ func (s *sampler) candidatesOf(
 	for i := range cluster.Topics {
 		t := &cluster.Topics[i]
 		for j := range t.Partitions {
-			p, at := &t.Partitions[j], position{topic: int32(i), partition: int32(j)}
+			p := &t.Partitions[j]
+			at := position{topic: int32(i), partition: int32(j)}
 			if !showsDelay(p) {
 				continue
 			}
@@ -88,12 +91,13 @@ func (c *candidates) add(at position, isBusy bool) {
 // showsDelay reports whether a partition has followers, and all of them are in sync. Other partitions
 // could mislead: below the min ISR, the high watermark can stand still even without any copy (KIP-966).
 func showsDelay(p *state.Partition) bool {
-	return p.Leader != state.NoLeader && len(p.ISR) > 1 && len(p.ISR) >= len(p.Replicas)-len(p.Adding)
+	oldReplicas := len(p.Replicas) - len(p.Adding) // The replicas that a move adds need not be in sync.
+	return p.Leader != state.NoLeader && len(p.ISR) > 1 && len(p.ISR) >= oldReplicas
 }
 
 // spread returns at most sampleSize partitions, evenly spaced over a list. Each turn selects different ones.
 func spread[T any](list []T, turn int) (out []T) {
-	stride := max(1, (len(list)+sampleSize-1)/sampleSize)
+	stride := max(1, (len(list)+sampleSize-1)/sampleSize) // The division rounds up.
 	for i := turn % stride; i < len(list); i += stride {
 		out = append(out, list[i])
 	}
@@ -116,13 +120,13 @@ func (s *sampler) note(now time.Time, m measurement) {
 // attribution decides which brokers cause the delays of partitions. A write waits for all replicas in sync,
 // so one slow broker shows in the partitions of many.
 //
-// For each broker, it sums up by how much the delays of its partitions exceed a harmless delay. The sum
-// decays by a fifth with each probe, since a single probe sees too few writes.
+// The map has each broker's excess: the sum of the amounts by which its partitions' delays exceed a harmless delay. A
+// single probe sees too few writes, so the excess carries over to the next probe, less a fifth.
 type attribution map[state.BrokerID]time.Duration
 
 // byBroker adds the delays of one probe, and returns the longest delay among the partitions of each broker.
-// A partition's full delay counts only for its brokers with about the highest sum. For its other brokers,
-// the delay is capped at the argument harmless.
+// Among the brokers of a partition, those with more than 3/4 of the highest excess count as the cause, and get the
+// partition's full delay. For the other brokers, that delay is capped at the argument harmless.
 func (excess attribution) byBroker(
 	delays map[state.TopicPartition]time.Duration,
 	partitions map[state.TopicPartition]*state.Partition,

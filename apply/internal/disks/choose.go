@@ -22,13 +22,15 @@ type Copy struct {
 	IsEmergency bool
 }
 
-// keptSpace has the bytes that the waiting copies into a log dir need, up to and including one turn.
+// keptSpace is a running total of the bytes that the waiting copies into a log dir need. For example, copies that need
+// 10 GB in turn 1 and 5 GB in turn 2 give the totals 10 GB and 15 GB.
 type keptSpace struct {
 	turn             int
 	all, emergencies int64
 }
 
-// Moves between log dirs get space after all planned copies. A copy into an unplanned log dir comes last.
+// These turns come after those of all planned copies: first the moves between log dirs, and last any copy that goes
+// into another log dir than planned.
 const (
 	logDirMoveTurn = math.MaxInt - 1
 	unplannedTurn  = math.MaxInt
@@ -49,8 +51,9 @@ func (d *Disks) KeepSpaceFor(waiting []Copy) {
 	}
 }
 
+// keep appends the next running total of a log dir. The calls must be in the order of the copies' turns.
 func (d *Disks) keep(dir *LogDir, c Copy) {
-	sum := d.keptBefore(dir, unplannedTurn)
+	sum := d.keptBefore(dir, unplannedTurn) // No turn is later, so this is the total so far.
 	sum.turn = c.Turn
 	sum.all += d.withHeadroom(c.Size)
 	if c.IsEmergency {
@@ -59,12 +62,14 @@ func (d *Disks) keep(dir *LogDir, c Copy) {
 	d.kept[dir] = append(d.kept[dir], sum)
 }
 
+// keptBefore returns the space that a log dir keeps for the copies with earlier turns than the given one.
 func (d *Disks) keptBefore(dir *LogDir, turn int) keptSpace {
-	kept := d.kept[dir]
-	if n := sort.Search(len(kept), func(i int) bool { return kept[i].turn >= turn }); n > 0 {
-		return kept[n-1]
+	totals := d.kept[dir]
+	earlierCopies := sort.Search(len(totals), func(i int) bool { return totals[i].turn >= turn })
+	if earlierCopies == 0 {
+		return keptSpace{}
 	}
-	return keptSpace{}
+	return totals[earlierCopies-1]
 }
 
 // plannedDir returns the log dir that the plan has for a new replica, or nil.

@@ -210,14 +210,14 @@ func (d *Disks) Complete(r Replica) {
 // Filling returns the log dirs that received copies and could be nearly full after the given time, sorted by broker. It
 // starts from the last reading, and assumes that each log dir grows by the sum of all WriteRates.
 func (d *Disks) Filling(after time.Duration) (dirs []*LogDir) {
-	var more int64
+	var growth int64
 	for _, rate := range d.WriteRates {
-		more += rate * int64(after.Seconds())
+		growth += rate * int64(after.Seconds())
 	}
 	for _, id := range slices.Sorted(maps.Keys(d.Dirs)) {
 		dirs = append(dirs, lists.Filter(d.Dirs[id], func(dir *LogDir) bool {
 			later := dir.LogDir
-			later.Usable.Bytes -= more
+			later.Usable.Bytes -= growth
 			return dir.hasReceived && !dir.Offline && later.NearlyFull()
 		})...)
 	}
@@ -308,24 +308,24 @@ func (d *Disks) CanChoose(id state.BrokerID) bool {
 func (d *Disks) AssignLogDirs(choices []state.AlterLogDir) (map[state.TopicPartition]bool, error) {
 	errs, err := AlterLogDirs(d.session, journal.OpChooseLogDir, choices)
 	failed := map[state.TopicPartition]bool{}
-	counted := map[state.BrokerID]bool{}
-	for i, e := range errs {
+	counted := map[state.BrokerID]bool{} // A request counts as at most one failure per broker.
+	for i, answer := range errs {
 		id := choices[i].Broker
 		// Kafka answers with an error if the replica does not exist yet, but remembers the choice.
-		if e == nil || errors.Is(e, kerr.ReplicaNotAvailable) || errors.Is(e, kerr.UnknownTopicOrPartition) {
+		if answer == nil || errors.Is(answer, kerr.ReplicaNotAvailable) || errors.Is(answer, kerr.UnknownTopicOrPartition) {
 			d.failures[id] = 0
 			continue
 		}
 		failed[choices[i].TopicPartition] = true
 		switch {
-		case errors.Is(e, kerr.KafkaStorageError), errors.Is(e, kerr.InvalidReplicaAssignment):
+		case errors.Is(answer, kerr.KafkaStorageError), errors.Is(answer, kerr.InvalidReplicaAssignment):
 			d.Dir(id, choices[i].Path).Closed = true // The log dir has just failed, or was cordoned.
 		case !counted[id]:
 			counted[id] = true
 			d.failures[id]++
 			if !d.CanChoose(id) {
 				d.session.Warn("Broker %d does not let ballast choose log dirs: %v. "+
-					"A copy to this broker now starts only if every log dir has space for it", id, e)
+					"A copy to this broker now starts only if every log dir has space for it", id, answer)
 			}
 		}
 	}

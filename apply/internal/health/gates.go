@@ -18,8 +18,9 @@ import (
 // MoveGate returns what the move of a partition must wait for, or nil. Every move needs a leader to copy
 // from, live target brokers, and no other tool's move of the same partition.
 //
-// A move that adds live replicas is a repair, and needs nothing else. The same holds for a move that only reorders
-// followers. Other moves also wait until the replicas that they keep are in sync, and until the cluster is healthy.
+// A move that raises the number of live replicas is a repair, and needs nothing else. The same holds for a move that
+// only reorders followers. Other moves also wait until the replicas that they keep are in sync, and until the cluster
+// is healthy.
 func (h *Health) MoveGate(m plans.Move) *event.Blocker {
 	tp := m.Key()
 	p := h.View.Partition(tp)
@@ -61,8 +62,8 @@ func (h *Health) MoveGate(m plans.Move) *event.Blocker {
 // NeedsSync reports whether a move must wait until the replicas that it keeps are in sync.
 func (h *Health) NeedsSync(m plans.Move) bool {
 	p := h.View.Partition(m.Key())
-	addsLiveReplicas := len(h.View.Online(p, m.After)) > len(h.View.Online(p, m.Before))
-	return !addsLiveReplicas && !m.OnlyReordersFollowers()
+	isRepair := len(h.View.Online(p, m.After)) > len(h.View.Online(p, m.Before))
+	return !isRepair && !m.OnlyReordersFollowers()
 }
 
 // targetsGate closes if a broker that should get a replica is down. Kafka would accept such a move, but

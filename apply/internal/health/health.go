@@ -39,7 +39,7 @@ type Health struct {
 	WasUnderMin   map[state.TopicPartition]bool
 	hadPartitions map[string]int
 
-	// cameUp has the partitions that were created since then, and that have been healthy in some view.
+	// cameUp has the partitions that were created during the run, and that have been healthy in some view.
 	cameUp map[state.TopicPartition]bool
 
 	// UnderReplicated is the number of partitions with a replica that is out of sync.
@@ -164,7 +164,7 @@ func (h *Health) newOutage(tp state.TopicPartition, p *state.Partition) *event.B
 }
 
 // noteCatchingUp adds a partition's leader and its lagging replicas to h.CatchingUp, so that no new copy
-// competes with them. It stops doing so after gate_timeout. Otherwise one stuck replica would block all
+// competes with the catch-up. It stops doing so after gate_timeout. Otherwise one stuck replica would block all
 // moves on its brokers.
 func (h *Health) noteCatchingUp(tp state.TopicPartition, p *state.Partition) {
 	now := h.View.At

@@ -24,7 +24,8 @@ const minISRChangeGate = "min_isr_change"
 // eligible leader replicas (KIP-966), so it waits while a partition without a leader has such replicas.
 func (h *Health) MinISRGate(topic string, before, after int) *event.Blocker {
 	t := h.session.View.Topic(topic)
-	if t == nil || h.session.View.Unconfirmed[topic] || before == 0 || after == 0 {
+	isTopicKnown := t != nil && !h.session.View.Unconfirmed[topic]
+	if !isTopicKnown || before == 0 || after == 0 {
 		return MinISRUnknown(topic)
 	}
 	return h.partitionsGate(t, before, after)
@@ -32,22 +33,22 @@ func (h *Health) MinISRGate(topic string, before, after int) *event.Blocker {
 
 // DefaultMinISRGate is like MinISRGate, for the cluster's default. Every topic without an override
 // inherits the new value. The change also clears the eligible leader replicas of all other topics.
-func (h *Health) DefaultMinISRGate(after int) *event.Blocker {
+func (h *Health) DefaultMinISRGate(newDefault int) *event.Blocker {
 	whole := h.wholeCluster()
-	if len(whole.Brokers) == 0 || after == 0 {
+	if len(whole.Brokers) == 0 || newDefault == 0 {
 		return event.ClusterBlocker("unknown", event.NoBroker, "Check that the brokers answer.",
 			"the topics that inherit it cannot be read")
 	}
 	for i := range whole.Topics {
 		t := &whole.Topics[i]
 		before, known := t.MinISR()
-		inherited := after
+		after := newDefault
 		if !known {
 			before = 1 // Assume the worst case: the topic inherits the default, and accepts writes now.
 		} else if t.Config[state.MinISRConfig].Source == state.SourceTopic {
-			inherited = before
+			after = before // The topic's override stays in effect.
 		}
-		if closed := h.partitionsGate(t, before, inherited); closed != nil {
+		if closed := h.partitionsGate(t, before, after); closed != nil {
 			return closed
 		}
 	}
@@ -67,10 +68,10 @@ func (h *Health) partitionsGate(t *state.Topic, before, after int) *event.Blocke
 		}
 		if h.session.View.Writable(p, before) && !h.session.View.Writable(p, after) {
 			behind := state.Without(p.Replicas, p.ISR)
-			canCatchUp := slices.ContainsFunc(behind, func(b state.BrokerID) bool { return !h.IsLost(p, b) })
+			areAllLost := len(behind) > 0 && lists.All(behind, func(id state.BrokerID) bool { return h.IsLost(p, id) })
 			return event.PartitionBlocker(minISRChangeGate, tp, event.NoBroker, "Wait for its replicas, or start their brokers.",
 				"it has %s in sync, fewer than the new min.insync.replicas = %d", phrase.Count(len(p.ISR), "replica"), after).
-				LastingIf(!canCatchUp && len(behind) > 0)
+				LastingIf(areAllLost)
 		}
 	}
 	return nil
@@ -94,7 +95,10 @@ func (h *Health) MinISRHoldGate(topic string, before, held int) *event.Blocker {
 	for i := range t.Partitions {
 		p := &t.Partitions[i]
 		behind := p.OutOfSync()
-		if len(behind) > 0 && !h.session.View.Writable(p, before) && h.session.View.Writable(p, held) {
+		if len(behind) == 0 {
+			continue
+		}
+		if !h.session.View.Writable(p, before) && h.session.View.Writable(p, held) {
 			tp := state.TopicPartition{Topic: topic, Partition: p.ID}
 			return event.PartitionBlocker("min_isr_hold", tp, behind[0], event.CheckReplica,
 				"its replica on broker %d is out of sync, so min.insync.replicas cannot be held at %d", behind[0], held)
@@ -119,10 +123,12 @@ func (h *Health) wholeCluster() *session.View {
 // eligibleLeadersGate closes if a partition without a leader has eligible leader replicas, or if they are
 // unknown. The metadata of a round lacks them, so they come from wholeCluster.
 func (h *Health) eligibleLeadersGate(tp state.TopicPartition) *event.Blocker {
-	p := h.wholeCluster().Partition(tp)
-	_, unread := h.fullView.FindUnread(state.PartELR, tp.Topic)
+	whole := h.wholeCluster()
+	p := whole.Partition(tp)
+	_, unread := whole.FindUnread(state.PartELR, tp.Topic)
+	showsOutage := p != nil && p.Leader == state.NoLeader // The snapshot can be older than the loss of the leader.
 	switch {
-	case p == nil, p.Leader != state.NoLeader, unread:
+	case !showsOutage, unread:
 		return event.PartitionBlocker(minISRChangeGate, tp, event.NoBroker, "Start its brokers.",
 			"it has no leader, and its eligible leader replicas are unknown")
 	case len(p.ELR) > 0:
@@ -144,8 +150,9 @@ func (h *Health) InheritedMinISR(topic string) int {
 	keyOf := func(id state.BrokerID) temporary.Key { return temporary.BrokerKey(id, state.MinISRConfig) }
 	keys := lists.Map(leaders, keyOf)
 	cache := h.session.View.BrokerConfigs
+	uncached := lists.Filter(keys, func(k temporary.Key) bool { return !cache[k].Known })
 	// The error only means that the run must stop, which the loop notices by itself.
-	shown, _ := h.session.ReadConfigs(lists.Filter(keys, func(k temporary.Key) bool { return !cache[k].Known }), nil)
+	shown, _ := h.session.ReadConfigs(uncached, nil)
 	maps.Copy(cache, shown)
 	values := lists.Map(keys, func(k temporary.Key) int { return cache[k].Number() })
 	if len(values) == 0 || slices.Contains(values, 0) {

@@ -79,7 +79,8 @@ func (k *ChangeACLs) Precondition() (err error) {
 		return &session.Refusal{Code: code, Summary: summary, Next: advice}
 	}
 	// Only the planner can apply the stricter rule for teams, because a plan does not say which folder made a change.
-	for _, d := range plans.Lockouts(k.job.Plan, &live, func(config.Grantee) bool { return false }) {
+	isByTeam := func(config.Grantee) bool { return false }
+	for _, d := range plans.Lockouts(k.job.Plan, &live, isByTeam) {
 		if d.Severity == diag.SeverityError {
 			return &session.Refusal{Code: d.Code, Summary: d.Summary, Next: d.Detail, Remedies: d.Remedies}
 		}
@@ -139,7 +140,7 @@ func (k *ChangeACLs) Request(ctx context.Context, tasks []*step.Task) ([]error, 
 		send = k.session.Cluster.DeleteACLs
 	}
 	var acls []state.ACL
-	var taskOf []int
+	var taskOf []int // For each ACL, this has the index of its task.
 	for i, t := range tasks {
 		acls = append(acls, t.Step.ACLs...)
 		taskOf = append(taskOf, slices.Repeat([]int{i}, len(t.Step.ACLs))...)

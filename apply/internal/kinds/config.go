@@ -87,14 +87,16 @@ func sameOverride(key plans.Key, a, b *string) bool {
 	return key.Same(plans.SetOrAbsent(a), plans.SetOrAbsent(b))
 }
 
-// showOverride words the override that a topic has instead of the planned one. nil stands for no override.
+// showOverride formats the override own for a message, so that it looks different from the planned one. nil stands for
+// no override.
 func showOverride(key plans.Key, own, planned *string) string {
 	return key.ShowApart(plans.SetOrAbsent(own), plans.SetOrAbsent(planned))[0]
 }
 
 // configsUnknown returns the observation for a task whose config no broker shows, or on which brokers disagree.
 func configsUnknown(t *step.Task, shown session.Reading) step.Observation {
-	if t.Status == step.Submitted && t.Reply != step.Unconfirmed && len(shown.Brokers) > 0 {
+	isAccepted := t.Status == step.Submitted && t.Reply != step.Unconfirmed
+	if isAccepted && len(shown.Brokers) > 0 {
 		return step.Late
 	}
 	return step.Unreadable("the brokers do not show the same configs of topic %q", t.Topic)
@@ -133,7 +135,8 @@ func (k *SetConfig) Check(t *step.Task) step.Observation {
 	}
 	result := step.Completed
 	for _, c := range t.Step.Config {
-		key, setting := plans.ConfigKey(t.Topic, c.Name), temporary.TopicKey(t.Topic, c.Name)
+		key := plans.ConfigKey(t.Topic, c.Name)
+		setting := temporary.TopicKey(t.Topic, c.Name)
 		shown := k.shown[setting]
 		has := func(value *string) bool {
 			return sameOverride(key, shown.Own, value) || sameOverride(key, k.settings.Prior(setting, shown.Own), value)
@@ -141,7 +144,8 @@ func (k *SetConfig) Check(t *step.Task) step.Observation {
 		switch {
 		case !shown.Known, shown.Deleted:
 			return configsUnknown(t, shown)
-		case has(c.After): // This config is as planned.
+		case has(c.After):
+			continue // This config is as planned.
 		case has(c.Before) && t.Reply == step.CarriedOut:
 			result = step.LateOr("%s is still %s. The brokers may be behind, %s",
 				c.Name, state.QuoteValue(shown.Own), adviceIfIgnored(c))
@@ -164,7 +168,7 @@ func (k *SetConfig) Gate(t *step.Task) *event.Blocker {
 	after := k.minISRAfter(t.Topic, change)
 	isDenied := func(u state.Unread) bool { return u.What == state.PartBrokerConfig && u.Cause.IsDenial() }
 	if after == 0 && slices.ContainsFunc(k.job.Initial.Unread, isDenied) {
-		return health.MinISRUnknown(t.Topic).LastingIf(true)
+		return health.MinISRUnknown(t.Topic).LastingIf(true) // ballast lacks the right to read the inherited value.
 	}
 	return k.health.MinISRGate(t.Topic, before, after)
 }

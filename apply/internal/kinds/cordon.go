@@ -64,9 +64,8 @@ func (k *Cordon) uncordoned(t *step.Task, value string) (paths []string) {
 // value returns the value that cordoned.log.dirs should have after a task, or nil to delete the config.
 //
 // Usually a cordon sets "*", and an uncordon deletes the config. But somebody else may have cordoned
-// single log dirs. A cordon then appends the other log dirs to that list, and an uncordon restores the
-// list from the journal. The second result is false for an uncordon if all log dirs are listed, and the
-// journal lacks the earlier list.
+// single log dirs, such as "/a". A cordon then appends the other log dirs, which gives "/a,/b". An uncordon restores
+// "/a" from the journal. If all log dirs are listed and the journal lacks the earlier list, known is false.
 func (k *Cordon) value(t *step.Task) (value *string, known bool) {
 	own := k.shown[cordonKey(t)].Own
 	namesPaths := own != nil && *own != "" && *own != allLogDirs
@@ -80,10 +79,12 @@ func (k *Cordon) value(t *step.Task) (value *string, known bool) {
 		return new(allLogDirs), true
 	case !hasList:
 		return nil, true
-	case strings.HasPrefix(*own, before+","): // A drain has extended the list in the journal.
+	case strings.HasPrefix(*own, before+","): // A drain has appended to the list that the journal remembers.
 		return &before, true
 	}
-	return own, len(k.uncordoned(t, *own)) > 0
+	// A drain lists all log dirs. A shorter list is somebody else's, and stays as it is.
+	isPartialList := len(k.uncordoned(t, *own)) > 0
+	return own, isPartialList
 }
 
 // Admit records in the journal the lists of cordoned log dirs that the tasks are about to extend, so that
@@ -126,6 +127,7 @@ func (k *Cordon) Check(t *step.Task) step.Observation {
 		k.session.Warn("Broker %d does not show its cordon. Some operators remove cordons, such as Strimzi's. "+
 			"The drain does not need it, but new topics can get replicas there. Plan again before you stop the broker",
 			*t.Step.Broker)
+		return step.Completed
 	case !isAsPlanned:
 		return step.Observation{Stage: step.StageNotStarted, Answers: &step.Answers{Behind: shown.Brokers}}
 	case k.inheritsFullCordon(t, shown):

@@ -25,8 +25,10 @@ import (
 // still declare the drain: a journal alone cannot cordon a broker.
 type cordonLifter struct {
 	session *session.Session
-	// liftable lists the brokers with plans.Broker.LiftsCordon, and declared lists the brokers with KeepsCordon.
-	liftable, declared []state.BrokerID
+	// declared lists the brokers that the files keep cordoned. See plans.Broker.KeepsCordon.
+	declared []state.BrokerID
+	// liftable lists those of them whose cordon the plan allows to be lifted. See plans.Broker.LiftsCordon.
+	liftable []state.BrokerID
 	// liftedAt is when this run lifted each cordon.
 	liftedAt map[state.BrokerID]time.Time
 	// retryAt is when to write again after a write has failed, and failure is the error of that write.
@@ -54,19 +56,20 @@ func newCordonLifter(s *session.Session, p *plans.Plan) *cordonLifter {
 	return c
 }
 
-// lift lifts the cordons of the given brokers if the plan allows it. It returns false until the controller has had time
+// lift lifts the cordons of the given brokers if the plan allows it. mustWait is true until the controller has had time
 // to see the change. If a cordon stays in place, Kafka refuses the demotion, and the task reports that error.
-func (c *cordonLifter) lift(needed map[state.BrokerID]bool) (isLifted bool, err error) {
-	isLifted = true
+func (c *cordonLifter) lift(needed map[state.BrokerID]bool) (mustWait bool, err error) {
 	for _, id := range c.liftable {
 		if needed[id] && c.liftedAt[id].IsZero() && c.canWrite(id) {
 			if err := c.liftOne(id); err != nil {
 				return false, err
 			}
 		}
-		isLifted = isLifted && c.session.Clock.Now().Sub(c.liftedAt[id]) >= heartbeat
+		if wasJustLifted := c.session.Clock.Now().Sub(c.liftedAt[id]) < heartbeat; wasJustLifted {
+			mustWait = true
+		}
 	}
-	return isLifted, nil
+	return mustWait, nil
 }
 
 func (c *cordonLifter) liftOne(id state.BrokerID) error {
@@ -101,8 +104,12 @@ func (c *cordonLifter) restore(needed map[state.BrokerID]bool) error {
 			continue
 		}
 		if slices.Contains(c.declared, id) {
-			if accepted, err := c.write(id, new(c.session.Recorded.Lifted[id])); !accepted {
+			accepted, err := c.write(id, new(c.session.Recorded.Lifted[id]))
+			if err != nil {
 				return err
+			}
+			if !accepted {
+				return nil // A call after c.retryAt tries again.
 			}
 			c.report(event.CordonRestored, id, "Restored the cordon of broker %d")
 		}

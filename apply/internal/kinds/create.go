@@ -63,7 +63,8 @@ func (k *CreateTopic) Check(t *step.Task) step.Observation {
 		return step.NotStarted
 	}
 	why, remedy := differsFrom(k.session.View, topic, t.Step)
-	if why != "" && t.Reply == step.CarriedOut && remedy != nil {
+	isCausedByCluster := t.Reply == step.CarriedOut && remedy != nil
+	if why != "" && isCausedByCluster {
 		return step.Altered("the cluster has created it, but %s", why).With(remedy)
 	}
 	if why != "" {
@@ -76,7 +77,8 @@ func (k *CreateTopic) Check(t *step.Task) step.Observation {
 		}
 		key := plans.ConfigKey(t.Topic, c.Name)
 		switch {
-		case sameOverride(key, shown.Own, c.After): // This config is as planned.
+		case sameOverride(key, shown.Own, c.After):
+			continue // This config is as planned.
 		case t.Reply == step.CarriedOut:
 			return step.Altered("the cluster accepted %s, but it is %s. Either somebody has changed it, %s",
 				describeChange(c), state.QuoteValue(shown.Own), adviceIfIgnored(c))
@@ -116,7 +118,8 @@ func (k *CreateTopic) Admit(ready []*step.Task) ([]*step.Task, error) {
 func (k *CreateTopic) Request(ctx context.Context, tasks []*step.Task) ([]error, error) {
 	return k.session.Cluster.CreateTopics(ctx, lists.Map(tasks, func(t *step.Task) state.NewTopic {
 		topic := state.NewTopic{Name: t.Topic, Assignments: step.ReplicaLists(t.Step.Moves), Config: map[string]string{}}
-		topic.Partitions, topic.ReplicationFactor = int32(t.Step.Growth().After), int16(t.Step.ReplicationFactor)
+		topic.Partitions = int32(t.Step.Growth().After)
+		topic.ReplicationFactor = int16(t.Step.ReplicationFactor)
 		for _, c := range t.Step.Config {
 			if c.After != nil {
 				topic.Config[c.Name] = *c.After
@@ -130,15 +133,17 @@ func (k *CreateTopic) Request(ctx context.Context, tasks []*step.Task) ([]error,
 // describes a difference, and is empty if there is none. The second has advice if the cluster itself may
 // have caused the difference, as a hosted cluster does when it overrides the request.
 func differsFrom(v *session.View, t *state.Topic, s *plans.Step) (why string, remedy *diag.Remedy) {
-	n := s.Growth()
-	if len(t.Partitions) != n.After || len(s.Moves) > n.After {
-		return fmt.Sprintf("it has %s, not %d", phrase.Count(len(t.Partitions), "partition"), n.After), nil
+	planned := s.Growth().After
+	if len(t.Partitions) != planned || len(s.Moves) > planned {
+		return fmt.Sprintf("it has %s, not %d", phrase.Count(len(t.Partitions), "partition"), planned), nil
 	}
-	if factor := v.HostedFactor(t); s.ReplicationFactor > 0 && factor > 0 && factor != s.ReplicationFactor {
+	factor := v.HostedFactor(t)
+	areFactorsKnown := factor > 0 && s.ReplicationFactor > 0
+	if areFactorsKnown && factor != s.ReplicationFactor {
 		return fmt.Sprintf("it has %s, not %d", phrase.Count(factor, "replica"), s.ReplicationFactor),
 			&diag.Remedy{Purpose: "To accept that", In: "its block", Declare: fmt.Sprint("replication_factor = ", factor)}
 	}
-	placed := t.Partitions[n.After-len(s.Moves):] // The step has a replica list for each of these.
+	placed := t.Partitions[planned-len(s.Moves):] // The step's replica lists are for the topic's last partitions.
 	for i, p := range placed {
 		if !slices.Equal(p.Target(), s.Moves[i].After) {
 			return fmt.Sprintf("partition %d is on %v, not on %v", p.ID, p.Target(), s.Moves[i].After), &plans.HostedAdvice

@@ -72,25 +72,30 @@ func (k *Demote) Check(t *step.Task) step.Observation {
 		return step.Unreadable("the moves in progress cannot be read")
 	}
 	a := k.job.Assignment(t.Partition())
-	hasGoneOn := p.IsOn(a.After) || (p.IsMovingTo(a.After) && !state.SameSet(a.Before, a.After))
-	hasNewLeader := p.Leader == t.Move.After[0] || (p.Leader != a.LeaderBefore && p.Leader != state.NoLeader)
-	if hasNewLeader && (hasGoneOn || a.IsStopover(p.Target())) {
+	changesBrokers := !state.SameSet(a.Before, a.After)
+	hasMoveBegun := p.IsOn(a.After) || (changesBrokers && p.IsMovingTo(a.After))
+	hasPlannedReplicas := hasMoveBegun || a.IsStopover(p.Target())
+	hasPlannedLeader := p.Leader == t.Move.After[0]
+	hasLeaderChanged := p.Leader != a.LeaderBefore && p.Leader != state.NoLeader
+	if hasPlannedReplicas && (hasPlannedLeader || hasLeaderChanged) {
 		return step.Completed
 	}
 	return step.NotStarted
 }
 
-// Gate opens if the request changes only the order of the replicas, and the new leader is in sync. The run
-// does not wait for this gate, because the partition's move waits for the demotion, and can be a repair.
+// Gate opens if the request changes only the order of the replicas, and the new leader is in sync.
+//
+// Its own blockers are lasting, so the run does not wait for them. Waiting would delay the partition's move, which
+// comes after the demotion and can be an urgent repair.
 func (k *Demote) Gate(t *step.Task) *event.Blocker {
 	tp, leader := t.Partition(), t.Move.After[0]
 	p := k.session.View.Partition(tp)
 	// The metadata may not show yet that the partition's move has started.
-	_, isMoved := k.session.Recorded.Outcomes[journal.MoveRequest(plans.Reassign, tp.Topic, tp.Partition)]
+	_, wasMoveSent := k.session.Recorded.Outcomes[journal.MoveRequest(plans.Reassign, tp.Topic, tp.Partition)]
 	switch {
 	case p.InFlight() && !k.session.OwnsMove(tp):
 		return k.health.RunningMove(tp).LastingIf(true)
-	case isMoved, !state.SameSet(p.Target(), t.Move.After):
+	case wasMoveSent, !state.SameSet(p.Target(), t.Move.After):
 		return event.PartitionBlocker("replicas_changed", tp, event.NoBroker, "Plan again.",
 			"its replicas have changed").LastingIf(true)
 	case !slices.Contains(p.ISR, leader) || !k.session.View.Alive[leader]:
@@ -105,7 +110,8 @@ func (k *Demote) Gate(t *step.Task) *event.Blocker {
 // isHandover reports whether a task changes the leader only to shorten the run. See plans.Assignment.Handover.
 func (k *Demote) isHandover(t *step.Task) bool { return k.job.Assignment(t.Partition()).Handover }
 
-// IsUrgent implements step.Urgent. The broker that is behind is often the one to demote.
+// IsUrgent implements step.Urgent. A demotion must not wait for a broker whose metadata is behind, because that is
+// often the very broker to demote.
 func (k *Demote) IsUrgent(t *step.Task) bool { return !k.isHandover(t) }
 
 // handoverGate waits for a healthy cluster, since a handover is not urgent. Once a handover is postponed, its gate
@@ -120,10 +126,11 @@ func (k *Demote) handoverGate(t *step.Task) *event.Blocker {
 // Admit lifts the cordons that block ready tasks, and restores the cordons that no longer block any task. It starts as
 // many tasks as the limit on leader changes allows.
 func (k *Demote) Admit(ready []*step.Task) ([]*step.Task, error) {
-	if err := k.cordons.restore(k.brokersToSubmit(lists.Filter(k.tasks, (*step.Task).Active))); err != nil {
+	stillNeeded := k.brokersToSubmit(lists.Filter(k.tasks, (*step.Task).Active))
+	if err := k.cordons.restore(stillNeeded); err != nil {
 		return nil, err
 	}
-	if isLifted, err := k.cordons.lift(k.brokersToSubmit(ready)); !isLifted || err != nil {
+	if mustWait, err := k.cordons.lift(k.brokersToSubmit(ready)); mustWait || err != nil {
 		return nil, err
 	}
 	// Demotions come before handovers.
@@ -131,7 +138,8 @@ func (k *Demote) Admit(ready []*step.Task) ([]*step.Task, error) {
 	demotions := slices.DeleteFunc(ready, k.isHandover)
 	ready = append(demotions, handovers...)
 	return lists.Filter(ready, func(t *step.Task) bool {
-		return t.Retries > 0 || k.leaderChanges.Allows(t.Partition(), k.session.View.At)
+		isAlreadyCounted := t.Retries > 0
+		return isAlreadyCounted || k.leaderChanges.TryElection(t.Partition(), k.session.View.At)
 	}), nil
 }
 

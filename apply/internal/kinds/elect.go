@@ -79,7 +79,7 @@ func (k *ElectLeaders) Gate(t *step.Task) *event.Blocker {
 
 // Admit starts as many elections as the limit on leader changes allows.
 func (k *ElectLeaders) Admit(ready []*step.Task) ([]*step.Task, error) {
-	isAllowed := func(t *step.Task) bool { return k.leaderChanges.Allows(t.Partition(), k.session.View.At) }
+	isAllowed := func(t *step.Task) bool { return k.leaderChanges.TryElection(t.Partition(), k.session.View.At) }
 	return lists.Filter(ready, isAllowed), nil
 }
 

@@ -13,7 +13,7 @@ import (
 // yet. A broker applies no other metadata while it creates their logs, not even a change of leaders.
 const maxUnseenPartitions = 2000
 
-// newPartitions has what the kinds that create topics and add partitions share.
+// newPartitions is the common part of CreateTopic and AddPartitions.
 type newPartitions struct {
 	step.Basic
 	session *session.Session
@@ -44,7 +44,9 @@ func (k *newPartitions) nextBatch(ready []*step.Task) []*step.Task {
 	added := func(t *step.Task) int { return t.Step.Growth().After - t.Step.Growth().Before }
 	unseen := 0
 	for _, t := range k.tasks {
-		if t.Status == step.Submitted && t.Active() && t.Seen != step.StageInProgress {
+		isAwaited := t.Status == step.Submitted && t.Active()
+		isShown := t.Seen == step.StageInProgress // The partitions exist, and only lack leaders.
+		if isAwaited && !isShown {
 			unseen += added(t)
 		}
 	}

@@ -51,7 +51,8 @@ func (k *AddPartitions) Check(t *step.Task) step.Observation {
 		return step.NotStarted
 	}
 	why, remedy := differsFrom(k.session.View, topic, t.Step)
-	if why != "" && t.Reply == step.CarriedOut && remedy != nil {
+	isCausedByCluster := t.Reply == step.CarriedOut && remedy != nil
+	if why != "" && isCausedByCluster {
 		return step.Altered("the cluster has added them, but %s", why).With(remedy)
 	}
 	if why != "" {
@@ -86,6 +87,7 @@ func (k *AddPartitions) Gate(t *step.Task) *event.Blocker {
 	has := len(topic.Partitions[0].Replicas)
 	if planned := len(t.Step.Moves[0].After); has != planned {
 		first := state.TopicPartition{Topic: t.Topic}
+		// Until state.LagTimeout, the brokers may only be late to show a move of partition 0.
 		isLasting := t.Blocker != nil && k.session.View.At.Sub(t.BlockedSince) >= state.LagTimeout
 		return event.PartitionBlocker("topic_still", first, event.NoBroker, "Check why it was not moved.",
 			"it has %s, and Kafka gives new partitions the same number, not %d", phrase.Count(has, "replica"), planned).

@@ -71,15 +71,18 @@ func (k *SetValues) withValues(s *state.Snapshot) (*state.Snapshot, error) {
 		return slices.ContainsFunc(k.job.Plan.Values, func(c plans.ValueChange) bool { return c.Kind() == kind })
 	})
 	live := *s
-	live.Unread = slices.Clip(live.Unread)
+	live.Unread = slices.Clip(live.Unread) // An append must not write into the array of s.
 	read := func(ctx context.Context) error {
-		err := k.session.Cluster.AddValues(ctx, &live, kinds)
+		if err := k.session.Cluster.AddValues(ctx, &live, kinds); err != nil {
+			return err
+		}
 		for _, kind := range kinds {
-			if set := live.Values[kind.Block]; err == nil && set.Unreadable != "" && !set.Denied {
-				err = errors.New(set.Unreadable)
+			// An error causes a retry, which would not help if access was denied.
+			if set := live.Values[kind.Block]; set.Unreadable != "" && !set.Denied {
+				return errors.New(set.Unreadable)
 			}
 		}
-		return err
+		return nil
 	}
 	err := k.session.RetryRead("the values that the plan changes", session.MetadataGracePeriod, read)
 	return &live, err
@@ -100,7 +103,8 @@ func (k *SetValues) Precondition() error {
 			continue
 		}
 		// A loss that the plan itself shows without consent is left to apply.CheckPlan, which gives better advice.
-		if c.AllowDataLoss || !c.LosesData() {
+		planLacksConsent := !c.AllowDataLoss && c.LosesData()
+		if !planLacksConsent {
 			losses = append(losses, c.UnconsentedLosses(live, k.job.Plan.Changes)...)
 		}
 	}
@@ -166,23 +170,24 @@ func (k *SetValues) readFromAll(kind *state.ValueKind) []brokerValues {
 
 // Check completes a task once all answering brokers show it.
 func (k *SetValues) Check(t *step.Task) step.Observation {
-	c := k.change(t.Step)
-	answers, wasRead := k.shown[c.Kind()]
 	if t.Blocked() {
 		return step.NotStarted
-	} else if !wasRead || len(answers) == 0 {
-		return step.Unreadable("no broker returns its %s", c.Kind().Noun)
 	}
-	behind := lists.Filter(answers, func(b brokerValues) bool { return len(c.Pending(b.entities[c.Name])) > 0 })
-	for _, b := range behind {
-		if conflict := c.Conflict(b.entities[c.Name]); conflict != "" {
-			return step.Conflict("%s", conflict)
-		}
+	c := k.change(t.Step)
+	answers := k.shown[c.Kind()]
+	if len(answers) == 0 {
+		return step.Unreadable("no broker returns its %s", c.Kind().Noun)
 	}
 	var shown step.Answers
 	for _, b := range answers {
-		isBehind := slices.ContainsFunc(behind, func(late brokerValues) bool { return late.broker == b.broker })
-		shown.Add(b.broker, !isBehind)
+		values := b.entities[c.Name]
+		isShown := len(c.Pending(values)) == 0
+		if !isShown {
+			if conflict := c.Conflict(values); conflict != "" {
+				return step.Conflict("%s", conflict)
+			}
+		}
+		shown.Add(b.broker, isShown)
 	}
 	return shown.Observation(t)
 }

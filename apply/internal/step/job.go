@@ -22,7 +22,7 @@ type Job struct {
 	// the live cluster instead of taken from the plan.
 	MinISRHolds map[string]*plans.TemporaryMinISR
 	// Initial is the whole cluster before the first write, with configs and sizes. A min ISR that an
-	// earlier run has lowered appears with its earlier value.
+	// earlier run has lowered appears with its original value.
 	Initial *session.View
 }
 

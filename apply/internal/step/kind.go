@@ -128,8 +128,8 @@ type Info struct {
 	Done string
 	// DoneEvent is the kind of that event. It defaults to event.StepDone.
 	DoneEvent event.Kind
-	// WhyReverted is the failure message for a task whose effect a broker has shown, and no longer shows. Only a
-	// Placer, a kind that returns Answers, and a kind with BypassesMetadata need it.
+	// WhyReverted is the failure message for a task that was undone: a broker has shown its effect, and no longer does.
+	// A kind needs it only if the kind is a Placer, returns Answers, or sets BypassesMetadata.
 	WhyReverted string
 
 	// AlreadyErr is the error with which Kafka answers if the request was carried out before, for example
@@ -139,7 +139,8 @@ type Info struct {
 	// that are retried for all kinds.
 	RetryErr error
 
-	// BypassesMetadata is true if a broker carries out the request itself, and so cannot be late to show it.
+	// BypassesMetadata is true if a broker carries out the request without the controller. The broker then shows the
+	// result at once, even if its metadata is behind.
 	BypassesMetadata bool
 
 	// FailsAlone is true if the failure of a task does not fail the other tasks with the same address.

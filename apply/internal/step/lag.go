@@ -6,8 +6,8 @@ import (
 	"ballast/state"
 )
 
-// This file has what the kinds of step tell the loop about brokers that are behind. The loop's part is in lag.go of
-// package apply.
+// This file has the types with which a kind reports brokers that are behind, which means that their metadata lacks
+// recent writes. The loop reacts to them in lag.go of package apply.
 
 // Answers says which brokers show a task's write, and which do not. Brokers that gave no answer are in neither list.
 type Answers struct{ ShownBy, Behind []state.BrokerID }
@@ -36,13 +36,13 @@ func (a *Answers) Observation(t *Task) Observation {
 // Late is the observation for a submitted task whose write the brokers do not show yet.
 var Late = Observation{Stage: StageLate}
 
-// LateOr is like Late, if something other than a lag can also be the cause. It formats that other cause like
-// fmt.Sprintf. The user sees it if the brokers never show the write.
+// LateOr is like Late, for a write that can also be missing for another reason than lag. It formats that reason like
+// fmt.Sprintf. The user sees the reason if the brokers never show the write.
 func LateOr(why string, args ...any) Observation {
 	return Observation{Stage: StageLate, Why: fmt.Sprintf(why, args...)}
 }
 
-// Placer is a kind whose requests put new replicas on brokers. That is what keeps brokers busy, so the loop starts no
+// Placer is a kind whose requests put new replicas on brokers. New replicas keep a broker busy, so the loop starts no
 // such task on a broker that is behind.
 type Placer interface {
 	// Receivers returns the brokers that get a replica.

@@ -35,8 +35,8 @@ func (b *LeaderBudget) UntilRenewal(now time.Time) time.Duration {
 	return max(b.began.Add(b.Limit.Every.Duration()).Sub(now), 0)
 }
 
-// Count counts a move that changes a partition's leader. Call Left first. If the partition's election
-// follows in the same interval, Allows does not count it again.
+// Count counts a move that changes a partition's leader. Call Left first, so that the interval is the current one. If
+// the partition's election follows in the same interval, TryElection does not count the change again.
 func (b *LeaderBudget) Count(tp state.TopicPartition) {
 	if b.counted == nil {
 		b.counted = map[state.TopicPartition]bool{}
@@ -45,12 +45,12 @@ func (b *LeaderBudget) Count(tp state.TopicPartition) {
 	b.Used++
 }
 
-// Allows reports whether a partition's preferred leader can be elected now. If so, it counts the election.
-func (b *LeaderBudget) Allows(tp state.TopicPartition, now time.Time) bool {
+// TryElection takes the election of a partition's leader from the budget. It returns false if the budget is used up.
+func (b *LeaderBudget) TryElection(tp state.TopicPartition, now time.Time) bool {
 	left := b.Left(now)
 	switch {
 	case b.counted[tp]:
-		delete(b.counted, tp)
+		delete(b.counted, tp) // The partition's move has already been counted for this election.
 	case left > 0:
 		b.Used++
 	default:

@@ -99,10 +99,11 @@ func (t *Task) Finished() bool { return t.Status != Pending && t.Status != Submi
 // PreconditionMet reports whether this round has found the cluster as the task needs it to start.
 func (t *Task) PreconditionMet() bool { return t.Seen == StageNotStarted }
 
-// Blocked reports whether the task waits for another task.
+// Blocked reports whether the task waits for another task. A wait for a gate does not count: see Blocker.
 func (t *Task) Blocked() bool { return t.Turn == AwaitsTask }
 
-// SetTurnIf sets t.Turn to turn if the condition holds. Otherwise it resets t.Turn to Next if it equals turn.
+// SetTurnIf starts or ends one kind of wait. If the condition holds, the task gets the given turn. If not, a task with
+// that turn goes back to Next, and a task with any other turn keeps it.
 func (t *Task) SetTurnIf(holds bool, turn Turn) {
 	if holds {
 		t.Turn = turn
@@ -116,9 +117,15 @@ func (t *Task) IsAbandoned() bool { return t.Step == nil && t.Finished() && t.St
 
 // Active reports whether the run still waits for the task.
 func (t *Task) Active() bool {
-	// If the cluster no longer shows an unrelated move, wait to see whether it has ended, to restore its throttles.
-	isLeftRunning := t.Unrelated && t.MismatchSince.IsZero()
-	return !t.Finished() && !t.Postponed && !isLeftRunning && t.UnmetNeed == nil
+	if t.Finished() || t.Postponed || t.UnmetNeed != nil {
+		return false
+	}
+	if t.Unrelated {
+		// The run leaves such a move running. But if the move seems to be over, the run waits until that is certain, so
+		// that it can restore the move's throttles.
+		return !t.MismatchSince.IsZero()
+	}
+	return true
 }
 
 // WillRun reports whether the task is in progress, or is expected to start in this run.
