@@ -39,10 +39,13 @@ type CancelResult struct {
 	Reason     string                 `json:"reason,omitempty"`
 }
 
-// Cancel cancels the moves that ballast has started according to the journal, and restores the throttles. It skips the
-// repairs of partitions that refuse writes. If the argument all is true, it cancels them too, and the moves of other
-// tools. An error means that nothing was written. A later failure is reported in the result. If a run holds the lock,
-// Cancel asks it to stop.
+// Cancel cancels the moves that ballast has started according to the journal, and restores the throttles. If a run
+// holds the lock, Cancel asks that run to stop.
+//
+// Two kinds of moves are cancelled only if the argument all is true: the moves of other tools, and the repairs of
+// partitions that refuse writes.
+//
+// An error means that nothing was written. A failure after the first write is reported in the result.
 func Cancel(ctx context.Context, e Env, all bool) (CancelResult, error) {
 	s, err := startSession(ctx, e)
 	if err != nil {
@@ -59,8 +62,8 @@ func Cancel(ctx context.Context, e Env, all bool) (CancelResult, error) {
 			Next:    "ballast needs Describe on the cluster for that. Without -all, it cancels only its own moves.",
 		}
 	}
-	var res CancelResult
-	inFlight, unordered := movesToCancel(s, all, &res)
+	inFlight, unordered, others := movesToCancel(s, all)
+	res := CancelResult{Others: others}
 	if !all {
 		if inFlight, res.Repairs, err = moves.SpareRepairs(s, inFlight); err != nil {
 			return CancelResult{}, err
@@ -98,7 +101,9 @@ func Cancel(ctx context.Context, e Env, all bool) (CancelResult, error) {
 	if err != nil {
 		res.Reason = err.Error()
 	}
-	if err != nil || len(res.Refused)+len(res.Repairs)+len(res.Throttles)+len(res.HeldMinISR) > 0 {
+	remainingMoves := len(res.Refused) + len(res.Repairs)
+	remainingSettings := len(res.Throttles) + len(res.HeldMinISR)
+	if err != nil || remainingMoves > 0 || remainingSettings > 0 {
 		res.Exit = ExitStopped
 	}
 	return res, nil
@@ -125,11 +130,11 @@ func warnOfUnknownOrder(s *session.Session, partitions []state.TopicPartition) {
 	s.Emit(event.Event{Kind: event.Warning, Partitions: partitions, Message: message})
 }
 
-// movesToCancel returns the moves to cancel, and marks the partitions whose replica order before the move
-// is unknown. It adds the moves that it leaves alone to res.Others.
+// movesToCancel returns the moves to cancel. The result unordered marks the partitions whose replica order before the
+// move is unknown. The result others lists the moves of other tools that are left alone.
 func movesToCancel(
-	s *session.Session, all bool, res *CancelResult,
-) (moves []plans.Move, unordered map[state.TopicPartition]bool) {
+	s *session.Session, all bool,
+) (moves []plans.Move, unordered map[state.TopicPartition]bool, others []state.TopicPartition) {
 	before := lastKnownReplicas(s)
 	unordered = map[state.TopicPartition]bool{}
 	for tp, p := range s.View.Partitions {
@@ -161,10 +166,10 @@ func movesToCancel(
 		if ours || all {
 			moves = append(moves, m)
 		} else {
-			res.Others = append(res.Others, tp)
+			others = append(others, tp)
 		}
 	}
-	return moves, unordered
+	return moves, unordered, others
 }
 
 // lastKnownReplicas returns the replica list of each partition in the journal's plan. That is the planned
@@ -194,7 +199,7 @@ func lastKnownReplicas(s *session.Session) map[state.TopicPartition][]state.Brok
 }
 
 // endCancel restores the temporary settings that no remaining move needs. If only repairs remain, it
-// records that the plan has ended, so that it cannot be resumed.
+// records the end of the plan, which then cannot be resumed.
 func endCancel(s *session.Session, temp *settings.Settings, res *CancelResult) error {
 	if err := moves.ObserveMoves(s); err != nil {
 		return err

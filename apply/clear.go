@@ -68,22 +68,23 @@ func chooseThrottles(
 	s *session.Session, snap *state.Snapshot, choose func(temporary.Throttle) (bool, error),
 ) ([]temporary.Throttle, error) {
 	var chosen []temporary.Throttle
-	asked := map[temporary.Key]bool{}
-	kept := 0
+	seen := map[temporary.Key]bool{}
+	keptForApply := 0
 	ofRefills := temporary.RefillThrottles(snap)
-	var refilling []state.BrokerID // one entry per kept throttle
+	var refilling []state.BrokerID // A broker appears once for each throttle that is kept for its refill.
 	for _, t := range temporary.ListThrottles(snap, s.Recorded.Settings) {
 		if t.Source == state.SourceCluster {
 			// Every broker reports the cluster-wide default, but it is a single value.
 			t.Resource.Name = ""
 		}
-		seen := asked[t.Key()]
-		asked[t.Key()] = true
+		if seen[t.Key()] {
+			continue // Another broker has already reported this cluster-wide default.
+		}
+		seen[t.Key()] = true
 		broker, limitsRefill := ofRefills[t.Key()]
 		switch {
-		case seen: // It is a cluster-wide default, which another broker has already reported.
 		case t.Ours && s.Recorded.Unfinished():
-			kept++
+			keptForApply++
 		case limitsRefill:
 			refilling = append(refilling, broker)
 		case t.Source == state.SourceStatic:
@@ -99,12 +100,13 @@ func chooseThrottles(
 		}
 	}
 	if len(refilling) > 0 {
+		brokers := slices.Compact(slices.Sorted(slices.Values(refilling)))
 		s.Warn("Kept %s while broker %s refills its disk. Without a throttle, the broker would fetch at full speed. "+
 			"Run this command again once the broker is in sync. To speed up the refill, raise the rate with kafka-configs",
-			phrase.Count(len(refilling), "throttle"), phrase.List("%d", slices.Compact(slices.Sorted(slices.Values(refilling)))))
+			phrase.Count(len(refilling), "throttle"), phrase.List("%d", brokers))
 	}
-	if kept > 0 {
-		s.Advise("Kept "+phrase.Count(kept, "throttle")+" of an unfinished apply, which restores them when it ends",
+	if keptForApply > 0 {
+		s.Advise("Kept "+phrase.Count(keptForApply, "throttle")+" of an unfinished apply, which restores them when it ends",
 			diag.Remedy{Purpose: "To finish it", Command: s.Recorded.NextCommand(snap), Continues: true})
 	}
 	return chosen, nil

@@ -1,6 +1,7 @@
 package apply
 
 import (
+	"cmp"
 	"slices"
 
 	"ballast/apply/internal/step"
@@ -22,8 +23,9 @@ type stepTasks struct {
 
 // prerequisite links a step to an earlier one.
 type prerequisite struct {
-	earlier  *stepTasks
-	isNeeded bool
+	earlier *stepTasks
+	// mustSucceed is true if the earlier step is in Step.Needs, and not only in Step.WaitsFor.
+	mustSucceed bool
 	// counterparts is set if both steps have one task per partition. Task i then waits only for counterparts[i], which
 	// is the earlier step's task for the same partition, or nil.
 	counterparts []*step.Task
@@ -65,8 +67,8 @@ func newDependencies(steps []plans.Step, tasks []*step.Task) dependencies {
 
 func (s *stepTasks) isPerPartition() bool { return len(s.tasks) > 0 && s.tasks[0].Move != nil }
 
-func (s *stepTasks) waitFor(earlier *stepTasks, isNeeded bool) {
-	w := prerequisite{earlier: earlier, isNeeded: isNeeded}
+func (s *stepTasks) waitFor(earlier *stepTasks, mustSucceed bool) {
+	w := prerequisite{earlier: earlier, mustSucceed: mustSucceed}
 	if s.isPerPartition() && earlier.isPerPartition() {
 		w.counterparts = lists.Map(s.tasks, func(t *step.Task) *step.Task { return ofSamePartition(earlier.tasks, t) })
 	}
@@ -102,33 +104,39 @@ func (s *stepTasks) updateTask(i int) {
 		t.Turn = step.Next
 		return
 	}
-	waits := false
+	awaitsActiveTask := false
 	for _, w := range s.waits {
-		before := w.earlier.state
+		earlier := w.earlier.state
 		if w.counterparts != nil {
-			before = stateOf(w.counterparts[i])
+			earlier = stateOf(w.counterparts[i])
 		}
-		if before.unmetNeed != nil && w.isNeeded {
-			t.UnmetNeed = before.unmetNeed
+		if earlier.unmetNeed != nil && w.mustSucceed {
+			t.UnmetNeed = earlier.unmetNeed
 		}
-		overtakes := before.onlyLate && t.IsUrgent()
-		waits = waits || (before.active && !overtakes) || t.UnmetNeed != nil
+		overtakes := earlier.onlyLate && t.IsUrgent()
+		if earlier.active && !overtakes {
+			awaitsActiveTask = true
+		}
 	}
-	t.SetTurnIf(waits, step.AwaitsTask)
+	t.SetTurnIf(awaitsActiveTask || t.UnmetNeed != nil, step.AwaitsTask)
 }
 
+// stateOf sums up some tasks. It ignores nil.
 func stateOf(tasks ...*step.Task) (s stepState) {
+	allCarriedOut := true
 	for _, t := range tasks {
-		switch {
-		case t == nil, t.Status == step.Succeeded: // Nothing has to wait for it.
-		case t.Active():
-			_, copies := t.Kind.(step.Copier) // A copy that is late may have been cancelled.
-			othersAreOnlyLate := s.onlyLate || !s.active
-			s.onlyLate = t.Late && !copies && othersAreOnlyLate
-			s.active = true
-		case s.unmetNeed == nil:
-			s.unmetNeed = t
+		if t == nil || t.Status == step.Succeeded {
+			continue
 		}
+		if !t.Active() {
+			s.unmetNeed = cmp.Or(s.unmetNeed, t)
+			continue
+		}
+		s.active = true
+		_, copies := t.Kind.(step.Copier)
+		isCarriedOut := t.Late && !copies // A copy that is late may have been cancelled.
+		allCarriedOut = allCarriedOut && isCarriedOut
 	}
+	s.onlyLate = s.active && allCarriedOut
 	return s
 }

@@ -15,6 +15,7 @@
 //	view       the cluster as one round has read it
 //	gate       a check that a task must pass before it starts
 //	blocker    the reason why a gate is closed
+//	late       carried out by the controller, but not yet shown by the brokers
 //	postponed  blocked for so long that the run no longer waits for the task
 //	hold       a min.insync.replicas that is lowered temporarily, while a topic gains replicas
 //	ours       started or set by ballast, according to the journal

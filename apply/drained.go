@@ -13,8 +13,8 @@ import (
 	"ballast/state"
 )
 
-// reportDrained reports each broker that the plan has emptied, and returns those sentences. It also warns if such a
-// broker votes in the metadata quorum. Brokers that are not empty are reported in plans.Remainder.
+// reportDrained emits an event for each broker that the plan has emptied, and returns the messages of these events. It
+// also warns if such a broker votes in the metadata quorum. Brokers that are not empty are reported in plans.Remainder.
 func reportDrained(s *session.Session, plan *plans.Plan, live *state.Snapshot) (messages []string) {
 	loads := live.Loads()
 	var drained []plans.Broker
@@ -49,8 +49,8 @@ func reportDrained(s *session.Session, plan *plans.Plan, live *state.Snapshot) (
 	return messages
 }
 
-// awaitEmptyLogDirs waits until a broker without replicas has deleted their data, or until the deadline. It returns a
-// sentence that describes the broker at that point.
+// awaitEmptyLogDirs waits until a drained broker has deleted the data of its former replicas, or until the deadline. It
+// returns a sentence that describes the broker at that point.
 func awaitEmptyLogDirs(s *session.Session, id state.BrokerID, deadline time.Time) string {
 	for {
 		message, empty := describeDrained(s, id)

@@ -88,9 +88,10 @@ func electionSteps(v *session.View, wanted func(topic string, leader state.Broke
 		if !p.NeedsElection() || !wanted(tp.Topic, p.Replicas[0]) {
 			continue
 		}
-		if n := len(out); n == 0 || out[n-1].Topic != tp.Topic {
+		isNextTopic := len(out) == 0 || out[len(out)-1].Topic != tp.Topic
+		if isNextTopic {
 			out = append(out, plans.Step{
-				ID:      n + 1,
+				ID:      len(out) + 1,
 				Kind:    plans.ElectLeaders,
 				Address: plans.TopicAddress(tp.Topic),
 				Topic:   tp.Topic,

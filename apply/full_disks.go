@@ -19,32 +19,32 @@ func fullDisks(l *loop) (warnings []string) {
 	if len(suspects) == 0 {
 		return nil
 	}
-	now, err := l.session.Cluster.Snapshot(l.session.ReadCtx)
+	live, err := l.session.Cluster.Snapshot(l.session.ReadCtx)
 	if err != nil {
-		now = &state.Snapshot{} // The run's last readings then decide alone.
+		live = &state.Snapshot{} // The run's last readings then decide alone.
 	}
-	now.MeasureGrowth(l.job.Initial.Snapshot, l.session.Clock.Now().Sub(l.job.Initial.At))
+	live.MeasureGrowth(l.job.Initial.Snapshot, l.session.Clock.Now().Sub(l.job.Initial.At))
 	for tp, rate := range l.disks.WriteRates {
-		if p := now.Partition(tp); p != nil && rate > p.WriteRate.BytesPerSecond {
+		if p := live.Partition(tp); p != nil && rate > p.WriteRate.BytesPerSecond {
 			p.WriteRate = state.KnownRate(rate)
 		}
 	}
-	forecast := state.NewDiskForecast(now, now, nil) // The run is over, so the live cluster is also the planned one.
+	forecast := state.NewDiskForecast(live, live, nil) // The run is over, so the live cluster is also the planned one.
 	var filling, nearlyFull []fullDisk
 	for _, dir := range suspects {
 		d := newFullDisk(dir, forecast.LogDir(dir.Broker, dir.Path))
 		switch {
-		case d.fills && d.left <= findings.FullSoon:
+		case d.fills && d.fullIn <= findings.FullSoon:
 			filling = append(filling, d)
 		case d.NearlyFull():
 			nearlyFull = append(nearlyFull, d)
 		}
 	}
 	if len(filling) > 0 {
-		slices.SortStableFunc(filling, func(a, b fullDisk) int { return cmp.Compare(a.left, b.left) })
+		slices.SortStableFunc(filling, func(a, b fullDisk) int { return cmp.Compare(a.fullIn, b.fullIn) })
 		first := filling[0]
-		growing := findings.FastestGrowing(first.forecast, first.left)
-		when := fmt.Sprintf(", and fills up in %s. %s", phrase.Roughly(first.left), growing)
+		growing := findings.FastestGrowing(first.forecast, first.fullIn)
+		when := fmt.Sprintf(", and fills up in %s. %s", phrase.Roughly(first.fullIn), growing)
 		warnings = append(warnings, describeFullDisks(filling, when, "Also full within an hour"))
 	}
 	if len(nearlyFull) > 0 {
@@ -53,11 +53,11 @@ func fullDisks(l *loop) (warnings []string) {
 	return warnings
 }
 
-// fullDisk is a log dir at the end of a run. If fills is true, left is the time until the log dir is full.
+// fullDisk is a log dir at the end of a run. If fills is true, fullIn is the time until the log dir is full.
 type fullDisk struct {
 	*disks.LogDir
 	forecast *state.Disk
-	left     time.Duration
+	fullIn   time.Duration
 	fills    bool
 }
 
@@ -67,11 +67,12 @@ func newFullDisk(dir *disks.LogDir, forecast *state.Disk) fullDisk {
 	if forecast != nil {
 		d.Usable.Bytes = forecast.Capacity - forecast.Used
 	}
-	d.left, d.fills = forecast.FullIn()
+	d.fullIn, d.fills = forecast.FullIn()
 	return d
 }
 
-// describeFullDisks returns one warning, with the figures of the first log dir and the names of the others.
+// describeFullDisks returns one warning, with the figures of the first log dir and the names of the others. The
+// argument ending completes the sentence about the first log dir. The argument also introduces the others.
 func describeFullDisks(full []fullDisk, ending, also string) string {
 	first := full[0]
 	free, total := phrase.Bytes(first.Usable.Bytes), phrase.Bytes(first.Total.Bytes)

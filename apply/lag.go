@@ -18,14 +18,17 @@ import (
 	"ballast/state"
 )
 
-// A write that the view lacks is either late or undone, and the view alone cannot tell which. This file decides that
-// for every kind of step. A write is undone only if one and the same broker has shown it, and then no longer does.
-// Any other write waits at the gate "metadata". After state.LagTimeout without progress, it is not verified.
+// If the view lacks a write that Kafka has accepted, either the broker is behind, or somebody has undone the write.
+// This file tells the two cases apart, for every kind of step, by asking single brokers.
+//
+// A write counts as undone only if the same broker first shows it, and later does not. Any other missing write is late,
+// and its task waits at the gate "metadata". After state.LagTimeout without progress, the task fails as "not verified".
 
 // lagWatch keeps track of which brokers show the writes of unfinished tasks.
 type lagWatch struct {
 	session *session.Session
-	// isThrottled means that the receivers of a copy have confirmed its throttle, and so were not behind just before.
+	// isThrottled is true if the run throttles its copies. A copy then starts only after its receivers show the
+	// throttle, which proves that they are not behind.
 	isThrottled bool
 	watched     map[*step.Task]*sightings
 	// progress is when a broker last showed a write that was late.
@@ -57,7 +60,7 @@ func newLagWatch(s *session.Session, job *step.Job) *lagWatch {
 	}
 }
 
-// watch starts or continues to watch a task. If its kind has asked single brokers, it notes their answers.
+// watch starts or continues to watch a task. Pass answers if Kind.Check has asked single brokers, and otherwise nil.
 func (w *lagWatch) watch(t *step.Task, answers *step.Answers) *sightings {
 	seen := w.watched[t]
 	if seen == nil {
@@ -106,7 +109,8 @@ func whyNotVerified(seen *sightings, otherCause string) string {
 func (w *lagWatch) update(tasks []*step.Task) {
 	now := w.session.View.At
 	maps.DeleteFunc(w.watched, func(t *step.Task, _ *sightings) bool {
-		return t.Finished() || (t.Status == step.Pending && t.MismatchSince.IsZero())
+		isPendingAsPlanned := t.Status == step.Pending && t.MismatchSince.IsZero()
+		return t.Finished() || isPendingAsPlanned
 	})
 	w.behind = nil
 	w.blocker = nil
@@ -123,14 +127,17 @@ func (w *lagWatch) update(tasks []*step.Task) {
 	slices.Sort(w.behind)
 	w.blocker = event.MetadataBlocker(w.behind, "the "+describeTasks(unseen))
 	for _, t := range unseen {
-		// A copy cannot advance before its receiver has learned of it, so that is no stall.
-		if t.Late || (t.Blocker != nil && t.Blocker.Gate != event.PauseGate) {
+		// A copy looks stalled until its receiver has learned of it. The lag is the real cause, so it replaces the
+		// task's own blocker, unless that blocker is a pause.
+		looksStalled := t.Blocker != nil && t.Blocker.Gate != event.PauseGate
+		if t.Late || looksStalled {
 			t.WaitFor(w.blocker, now)
 		}
 	}
 }
 
-// isUnseen reports whether a task is late, or is in progress although some brokers are late to learn of it.
+// isUnseen reports whether brokers are behind with a task. Either the view lacks the task's write, or the view shows
+// the task in progress while other brokers still do not.
 func (w *lagWatch) isUnseen(t *step.Task) bool {
 	seen := w.watched[t]
 	if seen == nil {
@@ -139,8 +146,8 @@ func (w *lagWatch) isUnseen(t *step.Task) bool {
 	if t.Late {
 		return true
 	}
-	isLate := len(seen.behind) > 0 && seen.asked.Sub(seen.since) >= session.LateAfter
-	return isLate && t.Seen == step.StageInProgress && !w.isOverdue(seen.since)
+	someStayBehind := len(seen.behind) > 0 && seen.asked.Sub(seen.since) >= session.LateAfter
+	return t.Seen == step.StageInProgress && someStayBehind && !w.isOverdue(seen.since)
 }
 
 // gate closes for a task that could undo the last move of its partition. It also closes for a task that would give more
@@ -208,16 +215,20 @@ func (w *lagWatch) brokersToAsk(t *step.Task, witness []state.BrokerID) []state.
 		return nil
 	case looksChanged, isLatePlacement:
 		return v.LiveBrokers()
-	case !isPlacer, !isCopier, len(kind.Receivers(t)) == 0, w.isOverdue(seen.since):
+	}
+	copiesToBrokers := isPlacer && isCopier && len(kind.Receivers(t)) > 0
+	if !copiesToBrokers || w.isOverdue(seen.since) {
 		return nil
-	case w.isUnseen(t):
+	}
+	if w.isUnseen(t) {
 		return state.Without(v.LiveBrokers(), seen.shownBy)
 	}
 	var brokers []state.BrokerID
 	if !w.isThrottled {
 		brokers = v.Live(state.Without(kind.Receivers(t), seen.shownBy))
 	}
-	if len(v.Live(seen.shownBy)) == 0 {
+	hasWitness := len(v.Live(seen.shownBy)) > 0
+	if !hasWitness {
 		brokers = state.Union(brokers, witness...)
 	}
 	return brokers
@@ -246,6 +257,7 @@ func metadataOfEach(s *session.Session, topics map[state.BrokerID][]string) map[
 	for id, names := range topics {
 		readers.Go(func() error {
 			unique := slices.Compact(slices.Sorted(slices.Values(names)))
+			// With a single broker to choose from, MetadataFromTwo returns at most one answer.
 			answers := s.Cluster.MetadataFromTwo(s.ReadCtx, []state.BrokerID{id}, unique)
 			mu.Lock()
 			defer mu.Unlock()
@@ -263,12 +275,12 @@ func metadataOfEach(s *session.Session, topics map[state.BrokerID][]string) map[
 func showSame(t *step.Task, a, b *state.Snapshot) bool {
 	first, second := a.Topic(t.Topic), b.Topic(t.Topic)
 	if first == nil || second == nil {
-		return first == second
+		return first == nil && second == nil
 	}
 	if first.HasDifferentID(second) || len(first.Partitions) != len(second.Partitions) {
 		return false
 	}
-	return !slices.ContainsFunc(step.PartitionsOf([]*step.Task{t}), func(tp state.TopicPartition) bool {
-		return a.Partition(tp) != nil && !slices.Equal(a.Partition(tp).Replicas, b.Partition(tp).Replicas)
+	return lists.All(step.PartitionsOf([]*step.Task{t}), func(tp state.TopicPartition) bool {
+		return a.Partition(tp) == nil || slices.Equal(a.Partition(tp).Replicas, b.Partition(tp).Replicas)
 	})
 }

@@ -1,7 +1,6 @@
 package apply
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"time"
@@ -50,5 +49,8 @@ func Lock(ctx context.Context, e Env) (*journal.State, error) {
 // LockTimeoutWithin shortens a lock timeout so that it does not exceed the run's maximum duration. A
 // maxDuration of 0 means no limit.
 func LockTimeoutWithin(timeout, maxDuration time.Duration) time.Duration {
-	return min(timeout, cmp.Or(maxDuration, timeout))
+	if maxDuration == 0 {
+		return timeout
+	}
+	return min(timeout, maxDuration)
 }

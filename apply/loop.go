@@ -142,7 +142,8 @@ func (l *loop) nextWait() time.Duration {
 // as possible when gates and requests use it.
 func (l *loop) observeAll() error {
 	for _, q := range l.queues {
-		if err := q.kind.Read(slices.DeleteFunc(slices.Clone(q.tasks), (*step.Task).Finished)); err != nil {
+		unfinished := slices.DeleteFunc(slices.Clone(q.tasks), (*step.Task).Finished)
+		if err := q.kind.Read(unfinished); err != nil {
 			return err
 		}
 	}
@@ -160,14 +161,17 @@ func (l *loop) observeAll() error {
 
 // finish updates the status of every task from the latest view, and reports the tasks that have ended.
 func (l *loop) finish() error {
-	isSweep := l.startSweep()
+	isSweep := l.isSweepDue()
+	if isSweep {
+		l.lastSweep = l.session.View.At
+	}
 	for _, q := range l.queues {
 		for _, t := range q.tasks {
 			isWaiting := t.Status == step.Pending && (t.Blocked() || t.Turn == step.FarBack)
 			switch {
 			case t.Finished(): // It is reported below.
 			case isWaiting && !isSweep:
-				t.Seen = step.StageUnknown // It cannot start without a check.
+				t.Seen = step.StageUnknown // This keeps the task from starting until a later round has checked it.
 			default:
 				l.updateStatus(t, l.check(t))
 			}
@@ -187,29 +191,32 @@ func (l *loop) finish() error {
 	return nil
 }
 
-// startSweep reports whether this round checks all tasks. In a large plan, most rounds check only those that
-// are in progress or can start soon.
-func (l *loop) startSweep() bool {
-	const largePlan, rounds, longestPause = 5000, 8, 30 * time.Second
-	now := l.session.View.At
-	isDue := now.Sub(l.lastSweep) >= min(l.session.Poll.Rounds(rounds), longestPause)
-	if len(l.tasks) > largePlan && !l.session.Stopping && !isDue {
-		return false
+// isSweepDue reports whether this round is a sweep, which checks all tasks. In a large plan, most rounds check only the
+// tasks that are in progress or can start soon.
+func (l *loop) isSweepDue() bool {
+	const (
+		maxTasksOfSmallPlan = 5000
+		roundsPerSweep      = 8
+		maxInterval         = 30 * time.Second
+	)
+	if len(l.tasks) <= maxTasksOfSmallPlan || l.session.Stopping {
+		return true
 	}
-	l.lastSweep = now
-	return true
+	interval := min(l.session.Poll.Rounds(roundsPerSweep), maxInterval)
+	return l.session.View.At.Sub(l.lastSweep) >= interval
 }
 
 // check compares a task with the cluster. It adds two rules to Kind.Check. If the topic is missing, but
 // the brokers do not confirm its deletion, the task's state is unknown. If the topic was deleted and
-// created again, the task has a conflict.
+// created again, the task has a conflict, unless it is already completed.
 func (l *loop) check(t *step.Task) step.Observation {
 	if l.session.View.Unconfirmed[t.Topic] {
 		return step.Unreadable("topic %q is missing from the metadata, but the brokers do not confirm its deletion", t.Topic)
 	}
 	seen := t.Kind.Check(t)
 	topic := l.session.View.Topic(t.Topic)
-	if topic != nil && l.job.IsRecreated(topic) && seen.Stage != step.StageCompleted {
+	isRecreated := topic != nil && l.job.IsRecreated(topic)
+	if isRecreated && seen.Stage != step.StageCompleted {
 		return step.Recreated
 	}
 	return seen
@@ -259,11 +266,13 @@ func (l *loop) awaitWrite(t *step.Task, seen step.Observation) {
 	t.Late = now.Sub(t.MismatchSince) >= session.LateAfter
 	sightings := l.lag.watch(t, seen.Answers)
 	info := t.Kind.Info()
-	// A move of an earlier run is watched only for the sake of its throttle, which it no longer needs.
+	// In two cases, a task that looks not started counts as undone without proof from single brokers. A move of an
+	// earlier run is watched only so that its throttle can be removed. And a write that bypasses the metadata cannot
+	// be hidden by stale metadata.
 	isOfEarlierRun := t.Step == nil
-	isOver := seen.Stage == step.StageNotStarted && (isOfEarlierRun || info.BypassesMetadata)
+	countsAsUndone := seen.Stage == step.StageNotStarted && (isOfEarlierRun || info.BypassesMetadata)
 	switch {
-	case lasts && (isOver || sightings.isUndone()):
+	case lasts && (countsAsUndone || sightings.isUndone()):
 		l.failOutdated(t, info.WhyReverted)
 	case l.lag.isOverdue(t.MismatchSince):
 		l.failOutdated(t, whyNotVerified(sightings, seen.Why))
@@ -331,12 +340,14 @@ func (l *loop) retry(t *step.Task, cause error) {
 	if t.Retries == 0 {
 		t.FirstTry = now
 	}
-	if tried := now.Sub(t.FirstTry); tried >= max(l.job.Limits.GateTimeout.Duration(), session.MetadataGracePeriod) {
+	timeout := max(l.job.Limits.GateTimeout.Duration(), session.MetadataGracePeriod)
+	if tried := now.Sub(t.FirstTry); tried >= timeout {
 		l.fail(t, fmt.Sprintf("Kafka did not carry it out in %s: %v", phrase.Round(tried), cause))
 		return
 	}
 	t.SetStatus(step.Pending)
-	backoff := 100 * time.Millisecond << min(t.Retries, 7)
+	const firstBackoff, maxDoublings = 100 * time.Millisecond, 7
+	backoff := firstBackoff << min(t.Retries, maxDoublings)
 	t.NextTry = now.Add(min(backoff, session.MetadataGracePeriod))
 	t.Retries++
 }
@@ -364,7 +375,8 @@ func (l *loop) start() error {
 			return err
 		}
 		tookLong := len(tasks) > 0 && l.session.Clock.Now().Sub(checked.At) > maxViewAge
-		if tookLong || l.session.View != checked {
+		viewWasReplaced := l.session.View != checked
+		if tookLong || viewWasReplaced {
 			break // The remaining kinds start in the next round, with new metadata.
 		}
 	}
@@ -508,7 +520,7 @@ func (l *loop) mayBeStaleCordon(t *step.Task, err error) bool {
 	patience := session.MetadataGracePeriod
 	uncordons := func(s *plans.Step) bool { return !*s.Cordon }
 	if len(l.session.Recorded.Lifted) > 0 || slices.ContainsFunc(l.job.StepsOf(plans.Cordon), uncordons) {
-		patience = state.LagTimeout // The broker may not have learned of the removal itself.
+		patience = state.LagTimeout // The broker must first learn of the removal, and its metadata can lag.
 	}
 	return t.Retries == 0 || l.session.Clock.Now().Sub(t.FirstTry) < patience
 }
@@ -531,7 +543,7 @@ func (l *loop) postpone() {
 			continue
 		}
 		hasTimedOut := l.session.View.At.Sub(t.BlockedSince) >= l.job.Limits.GateTimeout.Duration()
-		overdue := t.Blocker.Lasting || (hasTimedOut && !t.Blocker.IsLag())
+		overdue := t.Blocker.Lasting || (hasTimedOut && !t.Blocker.IsLag()) // Lag has its own timeout. See lag.go.
 		// A blocker counts as a change only the first time that it postpones a task. Otherwise a gate that
 		// keeps opening and closing would keep the run alive forever.
 		if overdue && !t.Postponed && !slices.Contains(t.PostponedBy, t.Blocker.Key()) {
@@ -570,7 +582,8 @@ func (l *loop) outOfTime(next []*step.Task) error {
 // and closing.
 func (l *loop) checkDeadlines() error {
 	isNext := func(t *step.Task) bool { return t.Active() && !t.Blocked() }
-	mayFinish := func(t *step.Task) bool { return isNext(t) && (t.Turn != step.TooLong || t.Blocker != nil) }
+	lacksOnlyTime := func(t *step.Task) bool { return t.Turn == step.TooLong && t.Blocker == nil }
+	mayFinish := func(t *step.Task) bool { return isNext(t) && !lacksOnlyTime(t) }
 	if !slices.ContainsFunc(l.tasks, mayFinish) {
 		return l.outOfTime(lists.Filter(l.tasks, isNext))
 	}

@@ -99,7 +99,8 @@ type Result struct {
 	// Cordoned lists the brokers whose cordon was set or removed.
 	Cordoned []state.BrokerID `json:"cordoned,omitempty"`
 
-	// Finished is true if all steps were carried out. Exit is then ExitDone, unless an entry of Remainder fails.
+	// Finished is true if all steps were carried out. Exit is then ExitDone, unless an entry of Remainder counts as a
+	// failure.
 	Finished bool `json:"finished"`
 	// Remainder lists the requested changes that the cluster still lacks. Unfinished steps are listed separately.
 	Remainder []plans.Unmet `json:"remainder,omitempty"`

@@ -108,9 +108,9 @@ func CheckPlan(p *plans.Plan) error {
 	var losses []string
 	blocks := map[string][]string{} // indexed by the consent line that the blocks need
 	for _, c := range plans.ChangesWithoutConsent(p) {
-		for _, k := range c.Config {
-			if k.LosesData() {
-				losses = append(losses, fmt.Sprintf("topic %q loses %s: %s", c.Topic, k.DataLoss, k.Words()))
+		for _, edit := range c.Config {
+			if edit.LosesData() {
+				losses = append(losses, fmt.Sprintf("topic %q loses %s: %s", c.Topic, edit.DataLoss, edit.Words()))
 			}
 		}
 		block := fmt.Sprintf("topic %q", c.Topic)
@@ -149,9 +149,15 @@ func (p preflight) approved() error {
 func (p preflight) notStale() error {
 	unknownToPlan := lists.Filter(p.session.Recorded.SortedSettings(), func(s temporary.Setting) bool {
 		assumed := p.job.Plan.Assumptions.Overrides[s.Of][s.Name]
-		return !s.IsOurs(&assumed)
+		assumesTemporaryValue := s.IsOurs(&assumed)
+		return !assumesTemporaryValue
 	})
 	items := plans.Stale(p.job.Plan, temporary.WithoutHolds(p.session.View.Snapshot, unknownToPlan))
+	return session.RefuseIfStale(append(items, p.unplannedHolds()...))
+}
+
+// unplannedHolds describes each min ISR that the run would have to lower further than the plan shows.
+func (p preflight) unplannedHolds() (items []string) {
 	for _, topic := range slices.Sorted(maps.Keys(p.job.MinISRHolds)) {
 		needed := p.job.MinISRHolds[topic]
 		shown := slices.ContainsFunc(p.job.Plan.TemporaryMinISRs, func(h plans.TemporaryMinISR) bool {
@@ -164,7 +170,7 @@ func (p preflight) notStale() error {
 			items = append(items, item)
 		}
 	}
-	return session.RefuseIfStale(items)
+	return items
 }
 
 // consented refuses a plan whose config changes would now delete more records than it has consent for.
@@ -195,7 +201,8 @@ func (p preflight) supported() error {
 func (p preflight) movesReadable() error {
 	var denials []string
 	for _, u := range p.session.View.Unread {
-		if u.What == state.PartReassignments && u.Cause.IsDenial() && len(p.job.StepsOf(plans.Reassign)) > 0 {
+		deniesList := u.What == state.PartReassignments && u.Cause.IsDenial()
+		if deniesList && len(p.job.StepsOf(plans.Reassign)) > 0 {
 			denials = append(denials, u.Reason)
 		}
 	}

@@ -77,9 +77,11 @@ func reportDone(s *session.Session, steps int, info step.Info, ended []*step.Tas
 		case t.Ours:
 			ours[verb] = append(ours[verb], t)
 		case len(t.Step.Needs) > 0:
-			// Such a step is often done as a side effect, like an election after a move. That is not worth an event.
+			// A step that needs another is often done as its side effect, like an election after a move. That is not
+			// worth an event.
 		case t.Move != nil && t.Blocked():
-			// Neither is a move that its demotion has completed.
+			// The move was waiting for a demotion, which has already produced the planned replicas. That is not worth an
+			// event either.
 		default:
 			already[verb] = append(already[verb], t)
 		}
@@ -170,7 +172,8 @@ func (w *waitReporter) report(s *session.Session, timeout config.Seconds, tasks 
 		longest := slices.Max(lists.Map(blockers, func(b event.Blocker) float64 { return b.Seconds }))
 		limit := float64(timeout)
 		if lists.All(blockers, func(b event.Blocker) bool { return b.IsLag() }) {
-			limit = max(state.LagTimeout.Seconds(), longest) // Progress extends this wait.
+			// The wait can exceed LagTimeout, because that timeout starts again whenever a broker catches up.
+			limit = max(state.LagTimeout.Seconds(), longest)
 		}
 		s.Emit(event.Event{
 			Kind:     event.GateWaiting,

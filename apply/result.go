@@ -53,14 +53,9 @@ func finishRun(l *loop, o Options, stop error) Result {
 		moves := phrase.Count(len(lists.Filter(l.tasks, isUnfinished)), "move")
 		l.session.Advise(moves+" of an earlier run still in progress, with temporary settings",
 			diag.Remedy{Purpose: "To watch", Command: phrase.StatusCommand})
-		res.Pause = nil
-		res.Blockers = nil
-		res.InFlight = nil
-		res.LogDirMoves = nil
-		res.Throttles = nil
-		res.HeldMinISR = nil
+		res.omitUnrelatedMoves()
 	}
-	if res.reason(stop) == "" {
+	if allStepsDone := res.reason(stop) == ""; allStepsDone {
 		stop = res.endPlan(l, o)
 		res.FullDisks = fullDisks(l)
 	}
@@ -77,7 +72,8 @@ func finishRun(l *loop, o Options, stop error) Result {
 	res.OnlyPostponed = stop == nil && unfinished == 0 && temporarySettings == 0
 	res.CanResume = true
 	res.CanCancel = res.movesInProgress() > 0
-	if writable && !l.session.JournalLost && l.session.Recorded.Begin != nil {
+	stillWritable := writable && !l.session.JournalLost // The journal can get lost during the cleanup.
+	if stillWritable && l.session.Recorded.Begin != nil {
 		record := journal.Record{Kind: journal.KindStop, Holder: &l.session.Holder, Note: res.Reason}
 		if err := l.session.Record(record); err != nil {
 			res.Reason += "; " + err.Error()
@@ -88,8 +84,19 @@ func finishRun(l *loop, o Options, stop error) Result {
 	return res
 }
 
-// checkOnceMore finishes the tasks that have ended since the last round of a run that stops early. It ignores errors,
-// because the run already has a reason to stop, and reports only that one.
+// omitUnrelatedMoves clears the fields about moves in progress. Call it if all such moves are outside of the run's
+// -target, so that they do not make the run count as unfinished.
+func (res *Result) omitUnrelatedMoves() {
+	res.Pause = nil
+	res.Blockers = nil
+	res.InFlight = nil
+	res.LogDirMoves = nil
+	res.Throttles = nil
+	res.HeldMinISR = nil
+}
+
+// checkOnceMore is for a run that stops early. It finishes the tasks that have ended since the last round. It ignores
+// errors, because the run reports only its first reason to stop.
 func (l *loop) checkOnceMore() {
 	if err := l.session.Observe(0); err == nil {
 		_ = l.finish()
@@ -166,13 +173,13 @@ func (res *Result) listUnfinished(l *loop, stoppedEarly bool) {
 		return l.session.View.Alive[m.Broker]
 	})
 	for _, t := range l.tasks {
+		needsTaskOfSamePartition := t.Move != nil && t.UnmetNeed != nil && t.UnmetNeed.Move != nil
 		switch {
 		case t.Step == nil, t.Status == step.Succeeded: // It is not a part of this plan, or is done.
 		case t.Failure != "":
 			res.Failed = append(res.Failed, t.Left())
 			res.Outdated = res.Outdated || t.Status == step.Outdated
-		case t.UnmetNeed != nil && t.UnmetNeed.Move != nil && t.Move != nil:
-			// The partition is already listed for the task that this one needs.
+		case needsTaskOfSamePartition: // The partition is already listed for t.UnmetNeed.
 		case t.Postponed, t.UnmetNeed != nil:
 			res.Deferred = appendLeft(res.Deferred, t.Left())
 		case t.Status != step.Submitted:
@@ -188,7 +195,8 @@ func (res *Result) listUnfinished(l *loop, stoppedEarly bool) {
 // entry instead.
 func appendLeft(list []Left, l Left) []Left {
 	if len(list) > 0 {
-		if last := &list[len(list)-1]; last.Step == l.Step && last.Topic == l.Topic && last.Why == l.Why {
+		last := &list[len(list)-1]
+		if last.Step == l.Step && last.Topic == l.Topic && last.Why == l.Why {
 			last.Partitions = append(last.Partitions, l.Partitions...)
 			return list
 		}
@@ -203,7 +211,7 @@ func (res *Result) movesInProgress() int { return len(res.InFlight) + len(res.Lo
 func (res *Result) reason(stop error) string {
 	parts := 0
 	for _, l := range slices.Concat(res.Failed, res.Deferred, res.Left) {
-		parts += max(len(l.Partitions), 1)
+		parts += max(len(l.Partitions), 1) // A step without partitions is one part.
 	}
 	switch {
 	case stop != nil:
@@ -251,23 +259,29 @@ func (res *Result) count(v *session.View, tasks []*step.Task) {
 	for _, c := range res.Plan.Changes {
 		topic := topics[c.Topic]
 		if topic.unfinished && c.Action != plans.Update {
-			continue
+			continue // Only an update can count in part.
 		}
 		sum := &res.Already
 		if topic.ours {
 			sum = &res.Counts
 		}
-		c.Config = make([]plans.ConfigChange, topic.configs) // The summary uses only the number of configs.
-		c.Assignments = completedAssignments(v, &c)
-		if topic.unfinished && !topic.partitionsAdded {
-			c.Partitions = nil
-		}
-		updated := sum.TopicsUpdate
-		sum.Add(c.Edits())
+		done := completedPart(v, c, topic)
+		topicsUpdated := sum.TopicsUpdate
+		sum.Add(done.Edits())
 		if topic.unfinished {
-			sum.TopicsUpdate = updated // Its finished edits count, but the topic itself does not.
+			sum.TopicsUpdate = topicsUpdated // The finished edits count, but the topic itself does not.
 		}
 	}
+}
+
+// completedPart returns a copy of a change that has only the edits that are done. Use it only for counting.
+func completedPart(v *session.View, c plans.Change, topic topicOutcome) plans.Change {
+	c.Config = make([]plans.ConfigChange, topic.configs) // The summary uses only the number of configs.
+	c.Assignments = completedAssignments(v, &c)
+	if topic.unfinished && !topic.partitionsAdded {
+		c.Partitions = nil
+	}
+	return c
 }
 
 // writeDelayOf returns the write delay that was measured during moves between brokers, or nil.
@@ -335,12 +349,13 @@ func countOutsideTopics(sum *plans.Summary, s *plans.Step) {
 func completedAssignments(v *session.View, c *plans.Change) (out []plans.Assignment) {
 	for _, a := range c.Assignments {
 		p := v.Partition(state.TopicPartition{Topic: c.Topic, Partition: a.Partition})
+		// A change of the order alone is done at once, even if the partition's earlier move is still running.
 		isReordered := state.SameSet(a.Before, a.After) && p.IsMovingTo(a.After)
 		if !p.IsOn(a.After) && !isReordered {
 			continue
 		}
 		if p.Leader != a.After[0] {
-			a.LeaderBefore = a.After[0]
+			a.LeaderBefore = a.After[0] // With the same leader before and after, no leader change is counted.
 		}
 		out = append(out, a)
 	}

@@ -39,13 +39,15 @@ func Run(ctx context.Context, o Options) (Result, error) {
 	if err != nil {
 		return Result{Exit: ExitRefused, Elapsed: s.Elapsed().Seconds()}, err
 	}
-	if o.Resume || !l.job.Plan.Empty() || s.Recorded.Outstanding() {
+	hasWork := o.Resume || !l.job.Plan.Empty() || s.Recorded.Outstanding()
+	if hasWork {
 		s.Emit(event.Event{Kind: event.Started, Steps: len(l.job.Plan.Steps), Message: startMessage(l.job.Plan, l.health)})
 	}
 	if len(l.tasks) == 0 && !s.Recorded.Outstanding() {
 		return finishRun(l, o, nil), nil
 	}
-	return finishRun(l, o, s.LimitTo(o.MaxDuration, l.runRounds)), nil
+	stop := s.LimitTo(o.MaxDuration, l.runRounds)
+	return finishRun(l, o, stop), nil
 }
 
 // prepare does everything before the first write to the cluster. It takes the lock, reads the cluster,
@@ -88,8 +90,8 @@ func initialSnapshot(s *session.Session, o Options) (*state.Snapshot, error) {
 	return s.Cluster.Snapshot(s.ReadCtx)
 }
 
-// resume sets o.Plan to the unfinished plan in the journal. If this run has no -throttle, it reuses that
-// of the earlier run, provided that it is lower than the configured throttle.
+// resume sets o.Plan to the unfinished plan in the journal. It also sets a nil o.Throttle to the earlier run's
+// -throttle, if that was lower than the configured throttle.
 func resume(s *session.Session, o *Options) (err error) {
 	begin := s.Recorded.Begin
 	seeWhatIsLeft := diag.Remedy{Purpose: "To see what is left", Command: phrase.PlanCommand}

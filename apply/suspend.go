@@ -50,9 +50,8 @@ func suspendedPlans(s *session.Session, plan *plans.Plan) []journal.Suspended {
 	return kept
 }
 
-// replaces reports whether the new plan covers all the work of an earlier plan. The plan of a merge
-// replaces the plan of an earlier merge, because the pending changes in the journal carry over what is
-// left of it.
+// replaces reports whether the new plan covers all the work of an earlier plan. The plan of a merge (Scope.ByKeys)
+// always replaces the plan of an earlier merge, whose unfinished work stays in the journal as pending changes.
 func replaces(plan, earlier *plans.Plan) bool {
 	if plan.Scope.ByKeys {
 		return earlier.Scope.ByKeys
@@ -73,8 +72,11 @@ func hasTargets(plan *plans.Plan) bool { return len(plan.Targets) > 0 }
 // temporary settings that these moves need. Such a run counts as done.
 func (l *loop) onlyUnrelatedRemain() bool {
 	unfinished := lists.Filter(l.tasks, isUnfinished)
-	ownRemain := slices.ContainsFunc(unfinished, func(t *step.Task) bool { return !t.Unrelated })
-	return len(unfinished) > 0 && !ownRemain && len(l.settings.Unused(l.wantedSettings())) == 0
+	allAreUnrelated := lists.All(unfinished, func(t *step.Task) bool { return t.Unrelated })
+	if len(unfinished) == 0 || !allAreUnrelated {
+		return false
+	}
+	return len(l.settings.Unused(l.wantedSettings())) == 0
 }
 
 // recordEnd records that the plan is done. If there are suspended plans, the latest of them becomes the plan that

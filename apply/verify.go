@@ -46,7 +46,7 @@ func (res *Result) verify(s *session.Session, awaitAgreement func(context.Contex
 }
 
 // compareUntilSettled repeats compare while it finds a surprise, which is a difference that the plan does not expect.
-// A broker can answer with old metadata, so a surprise is believed only once it has settled.
+// A broker can answer with old metadata, so a surprise counts only once it has settled: all brokers keep showing it.
 func (res *Result) compareUntilSettled(s *session.Session) *state.Snapshot {
 	const longestWait = 2 * time.Second
 	expected := lists.Set(lists.Map(res.Plan.Unmet, plans.Unmet.String))
@@ -105,12 +105,14 @@ func (st *settling) ask(s *session.Session, res *Result, isSurprise func(plans.U
 	} else {
 		st.agreements++
 	}
-	// The brokers may have caught up only after they were read, so their agreement must last for two tries.
+	// One agreement is not enough: a broker may have caught up between compare and this check. The result would then
+	// still be from its old metadata.
 	isSettled := st.agreements >= 2 && waited >= session.MetadataGracePeriod
 	return isSettled || waited >= state.LagTimeout
 }
 
-// markUnverified turns the unexpected conflicts of a remainder into entries that blame nobody.
+// markUnverified changes the state of each unexpected Conflict to Unverified. A conflict would claim that somebody
+// else has changed the cluster, although a broker may only be behind.
 func markUnverified(remainder []plans.Unmet, isSurprise func(plans.Unmet) bool) {
 	for i, u := range remainder {
 		if isSurprise(u) && u.State == plans.Conflict {
@@ -123,8 +125,9 @@ func markUnverified(remainder []plans.Unmet, isSurprise func(plans.Unmet) bool) 
 // finalMetadata returns metadata from after the plan's last step, which the caller can modify. For a plan without
 // moves, the first try reuses the last round's metadata, because no cleanup has happened since.
 func finalMetadata(s *session.Session, plan *plans.Plan, isRetry bool) (*state.Snapshot, error) {
-	moves := func(step plans.Step) bool { return step.Kind == plans.Reassign || step.Kind == plans.MoveLogDir }
-	if isRetry || len(s.View.Unconfirmed) > 0 || slices.ContainsFunc(plan.Steps, moves) {
+	isMove := func(step plans.Step) bool { return step.Kind == plans.Reassign || step.Kind == plans.MoveLogDir }
+	viewMayLackTopics := len(s.View.Unconfirmed) > 0
+	if isRetry || viewMayLackTopics || slices.ContainsFunc(plan.Steps, isMove) {
 		return s.Cluster.Metadata(s.ReadCtx, topicsToVerify(plan))
 	}
 	live := *s.View.Snapshot
@@ -158,8 +161,8 @@ func topicsToVerify(plan *plans.Plan) []string {
 	return state.NotNil(lists.SortedUnique(topics))
 }
 
-// addConfigs adds the configs and cordons that a plan changes to a snapshot. A topic or a broker gets them only if
-// all of them are known.
+// addConfigs reads the configs and cordons that a plan changes, and stores them in live. It skips a topic or a broker
+// if any of its changed configs cannot be read.
 func addConfigs(s *session.Session, plan *plans.Plan, live *state.Snapshot) {
 	var keys []temporary.Key
 	for e := range plan.Edits() {
@@ -190,7 +193,7 @@ func addConfigs(s *session.Session, plan *plans.Plan, live *state.Snapshot) {
 	}
 }
 
-// addLogDirs adds the log dirs of the replicas that a plan moves within their brokers to a snapshot.
+// addLogDirs reads the log dirs of the replicas that a plan moves within their brokers, and stores them in live.
 func addLogDirs(s *session.Session, plan *plans.Plan, live *state.Snapshot) {
 	ask := map[state.BrokerID][]state.TopicPartition{}
 	for _, m := range plan.LogDirMoves {

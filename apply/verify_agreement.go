@@ -11,8 +11,10 @@ import (
 	"ballast/state"
 )
 
-// Some broker has shown each step that has succeeded. If all brokers now lack its result, so does that broker, and
-// somebody has undone the step. If the brokers disagree, some of them may only be behind.
+// At the end of a run, the result of a successful step can be missing. This file asks all brokers to find out why.
+//
+// A step succeeds only after a broker has shown its result. So if no broker shows the result now, somebody has undone
+// the step. But if the brokers disagree, some of them may only be behind.
 
 // brokersDisagree reports whether the brokers that answer differ in what they show of the given entries.
 func brokersDisagree(s *session.Session, plan *plans.Plan, entries []plans.Unmet) bool {
@@ -35,12 +37,12 @@ func brokersDisagree(s *session.Session, plan *plans.Plan, entries []plans.Unmet
 			acls = append(acls, *e.ACL)
 		}
 	}
-	// A drain concerns the replicas of all topics.
 	hasDrain := slices.ContainsFunc(entries, func(u plans.Unmet) bool { return u.Field == plans.FieldDrain })
-	switch {
-	case hasDrain && disagreeOnReplicas(s, nil):
-		return true
-	case !hasDrain && len(topics) > 0 && disagreeOnReplicas(s, topics):
+	concernsReplicas := hasDrain || len(topics) > 0
+	if hasDrain {
+		topics = nil // A drain concerns all topics, and nil stands for all.
+	}
+	if concernsReplicas && disagreeOnReplicas(s, topics) {
 		return true
 	}
 	return disagreeOnConfigs(s, configs) || disagreeOnACLs(s, acls) || disagreeOnValues(s, slices.Compact(values))

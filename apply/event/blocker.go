@@ -9,8 +9,8 @@ import (
 	"ballast/state"
 )
 
-// Blocker is the reason why a task has to wait. A gate, which is a check before a task's request, returns
-// one if it is closed. A task in progress can also have one, such as a copy that has stalled.
+// Blocker is the reason why a task has to wait. Most blockers come from a closed gate, which is a failed check before
+// the task's request. A task in progress can also have a blocker, such as a copy that has stalled.
 type Blocker struct {
 	// Gate is the name of the gate, such as "under_replicated".
 	Gate string `json:"gate"`
@@ -26,7 +26,7 @@ type Blocker struct {
 	Remedies []diag.Remedy `json:"remedies,omitempty"`
 	// Seconds is how long the run has waited for the blocker.
 	Seconds float64 `json:"seconds"`
-	// Partitions is the number of tasks that wait for it.
+	// Partitions is the number of tasks that wait for the blocker.
 	Partitions int `json:"partitions,omitempty"`
 
 	// Lasting is true if waiting will not help. The blocked tasks are then postponed at once.
@@ -45,8 +45,8 @@ const NoBroker state.BrokerID = -1
 // PauseGate is the gate of the tasks that `ballast pause` holds back.
 const PauseGate = "pause"
 
-// MetadataGate is the gate of all that waits for brokers to show a write. It has its own limit, state.LagTimeout, in
-// place of gate_timeout.
+// MetadataGate is the gate at which tasks wait for brokers to show a write. Its time limit is state.LagTimeout, not
+// gate_timeout.
 const MetadataGate = "metadata"
 
 // MetadataBlocker returns the blocker for writes that some brokers do not show yet. The list of brokers is empty if
@@ -62,7 +62,7 @@ func MetadataBlocker(behind []state.BrokerID, what string) *Blocker {
 	return ClusterBlocker(MetadataGate, NoBroker, advice, "%s do not yet show %s", phrase.Brokers(behind), what)
 }
 
-// IsLag reports whether b is at MetadataGate. It can be nil.
+// IsLag reports whether b is at MetadataGate. It returns false if b is nil.
 func (b *Blocker) IsLag() bool { return b != nil && b.Gate == MetadataGate }
 
 // Several gates give this advice.

@@ -152,7 +152,8 @@ func (s *State) restoreProgress(p *progress) {
 	s.Pace = p.Pace
 	s.finished = p.Finished
 	s.history.holder = p.Holder
-	if p.Begin != nil && !p.Complete && len(s.history.runs) > 0 {
+	hasUnfinishedPlan := p.Begin != nil && !p.Complete
+	if hasUnfinishedPlan && len(s.history.runs) > 0 {
 		s.history.plan = p.Begin.Outline
 	}
 	for _, partition := range p.Ended {

@@ -26,15 +26,15 @@ type Cursor struct {
 
 	// Commit is the last applied commit. Each of its changes is either in the cluster or in Open.
 	Commit string `json:"commit"`
-	// Behind lists older commits, latest first. A part of the configuration that has errors in Commit was
-	// last applied from one of them.
+	// Behind lists older commits, latest first. If a part of the configuration has errors in Commit, that part stays
+	// at the older commit from which it was last applied.
 	Behind []state.AppliedCommit `json:"behind,omitempty"`
 	// Earlier lists the last few values of Commit, latest first. After a force push, they help to suggest
 	// a commit for -since.
 	Earlier []string `json:"earlier,omitempty"`
 
-	// Trees has git's tree id of the configuration's directory in Commit and in Behind, by commit. The ids identify
-	// these commits after a force push, or in another repository.
+	// Trees maps Commit, and each commit in Behind, to git's tree id of the configuration's directory. The tree ids
+	// identify these commits after a force push, or in another repository.
 	Trees map[string]string `json:"trees,omitempty"`
 
 	// Open lists the open changes, sorted by key.
@@ -205,31 +205,34 @@ func (j *Journal) SaveCursor(ctx context.Context, name string, c Cursor, now tim
 // changeBetween returns the difference between two cursors, or nil if they are equal. The result keeps the
 // unknown fields of the old cursor and of its open changes.
 func changeBetween(before, after Cursor) *cursorChange {
-	left := map[plans.Key]OpenChange{}
+	unmatched := map[plans.Key]OpenChange{} // the old open changes that were not found in the new cursor so far
 	for _, open := range before.Open {
-		left[open.Key] = open
+		unmatched[open.Key] = open
 	}
-	change := &cursorChange{To: after}
-	change.To.Open = nil
-	change.To.Unknown = before.Unknown
+	var newOrModified []OpenChange
 	for _, open := range after.Open {
-		open.Unknown = left[open.Key].Unknown
-		if !reflect.DeepEqual(open, left[open.Key]) {
-			change.To.Open = append(change.To.Open, open)
+		old := unmatched[open.Key]
+		open.Unknown = old.Unknown
+		if !reflect.DeepEqual(open, old) {
+			newOrModified = append(newOrModified, open)
 		}
-		delete(left, open.Key)
+		delete(unmatched, open.Key)
 	}
-	change.Closed = slices.SortedFunc(maps.Keys(left), plans.Key.Compare)
-	before.Open = nil
-	if len(change.Closed) == 0 && reflect.DeepEqual(change.To, before) {
+	change := &cursorChange{To: after, Closed: slices.SortedFunc(maps.Keys(unmatched), plans.Key.Compare)}
+	change.To.Open = newOrModified
+	change.To.Unknown = before.Unknown
+
+	unchanged := before // This is what change.To looks like if nothing is new or modified.
+	unchanged.Open = nil
+	if len(change.Closed) == 0 && reflect.DeepEqual(change.To, unchanged) {
 		return nil
 	}
 	return change
 }
 
-// addCursors updates the cursors with a record. A pending change is removed by the same record that shows
-// that its last request has succeeded. So even if a run is killed right after that record, the next run
-// does not apply the change again.
+// addCursors updates the cursors with a record. If the record shows that the last request of a pending change has
+// succeeded, the change is closed at once, without a cursor record. So even if a run is killed right afterwards, the
+// next run does not apply the change again.
 func (s *State) addCursors(r Record) {
 	if r.Cursor != nil {
 		s.cursors[r.Cursor.Name] = r.Cursor.applyTo(s.cursors[r.Cursor.Name])
@@ -242,14 +245,14 @@ func (s *State) addCursors(r Record) {
 			s.cursors[name] = c
 			continue
 		}
-		sent, succeeded := s.requestsIn(r)
-		if len(sent)+len(succeeded) == 0 {
+		sent, over, succeeded := s.requestsIn(r)
+		if len(sent)+len(over) == 0 {
 			continue
 		}
 		stillOpen := make([]OpenChange, 0, len(c.Open))
 		for _, open := range c.Open {
 			open.countCopies(sent)
-			open.noteSent(sent, succeeded, r.At)
+			open.noteSent(sent, over, r.At)
 			if closed := open.advance(succeeded); !closed {
 				stillOpen = append(stillOpen, open)
 			}
@@ -259,11 +262,11 @@ func (s *State) addCursors(r Record) {
 	}
 }
 
-// requestsIn returns what a record says about requests. The first map has the requests that are about to
-// be sent. The second has an entry for each request that is now over: true if it has succeeded, and false
-// if not. A request without an answer is not over, and an accepted move is over only when it has ended.
-func (s *State) requestsIn(r Record) (sent, succeeded map[Request]bool) {
-	sent, succeeded = map[Request]bool{}, map[Request]bool{}
+// requestsIn returns three sets of requests from a record: those that are about to be sent, those that are now over,
+// and those that are over and have succeeded. A request without an answer is not over, and an accepted move is over
+// only when it has ended.
+func (s *State) requestsIn(r Record) (sent, over, succeeded map[Request]bool) {
+	sent, over, succeeded = map[Request]bool{}, map[Request]bool{}, map[Request]bool{}
 	w := s.Last.Write
 	switch {
 	case r.Write != nil:
@@ -275,18 +278,22 @@ func (s *State) requestsIn(r Record) (sent, succeeded map[Request]bool) {
 			outcome := r.Answer.of(i)
 			isDone := outcome == Accepted && w.Op != opReassign
 			if isDone || outcome == Refused {
-				succeeded[Request{w.Op, item}] = outcome == Accepted
+				request := Request{w.Op, item}
+				over[request] = true
+				succeeded[request] = isDone
 			}
 		}
 	case r.Kind == KindEnded, r.Kind == KindLost:
 		for _, move := range r.Moves {
-			succeeded[MoveRequest(plans.Reassign, move.Topic, move.Partition)] = r.Kind == KindEnded
+			request := MoveRequest(plans.Reassign, move.Topic, move.Partition)
+			over[request] = true
+			succeeded[request] = r.Kind == KindEnded
 		}
 	}
-	return sent, succeeded
+	return sent, over, succeeded
 }
 
-// countCopies moves the copies whose requests are being sent from Copies to Copied.
+// countCopies removes each copy whose request is being sent from k.Copies, and adds its size to k.Copied.
 func (k *OpenChange) countCopies(sent map[Request]bool) {
 	var left []Copy
 	for _, c := range k.Copies {
@@ -304,8 +311,7 @@ func (k *OpenChange) countCopies(sent map[Request]bool) {
 // is empty.
 func (k *OpenChange) noteSent(sent, over map[Request]bool, at time.Time) {
 	k.Sent = slices.DeleteFunc(slices.Clone(k.Sent), func(s Sent) bool {
-		_, isOver := over[s.Request]
-		return isOver || sent[s.Request]
+		return over[s.Request] || sent[s.Request] // A request that is sent again is added below, with the new time.
 	})
 	for _, request := range k.Awaits {
 		if sent[request] && len(k.Expected) > 0 {

@@ -98,7 +98,8 @@ func (f *file) Records(context.Context) ([][]byte, error) {
 	if err != nil {
 		return nil, fmt.Errorf("cannot read the journal: %w", err)
 	}
-	return bytes.Split(bytes.TrimSuffix(text[:completeLength(text)], []byte{'\n'}), []byte{'\n'}), nil
+	completeLines := bytes.TrimSuffix(text[:completeLength(text)], []byte{'\n'})
+	return bytes.Split(completeLines, []byte{'\n'}), nil
 }
 
 func (f *file) Checkpoint(ctx context.Context, record []byte) error {

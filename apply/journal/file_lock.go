@@ -46,8 +46,8 @@ func (l namedLock) take(holder []byte) error {
 	return nil
 }
 
-// holder returns who holds the lock. It tests the lock only if the last holder may still be running. The
-// test takes a shared lock for an instant, and a run that starts at that moment would be refused.
+// holder returns who holds the lock. To find out, it must take a shared lock for an instant, and a run that starts at
+// that moment would be refused. So it does that only if the last holder may still be running.
 func (l namedLock) holder() (holder []byte, held bool, err error) {
 	holder, _ = os.ReadFile(l.holderPath)
 	if h := holderOf(holder); h.PID == 0 || exitedLocally(h) {
@@ -80,7 +80,9 @@ func (f *file) Lock(_ context.Context, holder []byte) (err error) {
 			"Delete the file at that path, or keep the journal in the cluster: journal { backend = \"kafka\" }", err)
 	}
 	ignoreInGit(filepath.Dir(f.path))
-	if requester, stands, _ := f.request.holder(); stands && !f.request.Locked() {
+	requester, isRequested, _ := f.request.holder()
+	isOwnRequest := f.request.Locked()
+	if isRequested && !isOwnRequest {
 		return heldBy(requester) // Another command has asked for the lock with Preempt, and gets it first.
 	}
 	if err := f.lock.take(holder); err != nil {
@@ -92,7 +94,8 @@ func (f *file) Lock(_ context.Context, holder []byte) (err error) {
 
 func (f *file) Preempt(ctx context.Context, holder []byte) error {
 	err := f.Lock(ctx, holder)
-	if !errors.As(err, new(heldBy)) {
+	isHeldByAnother := errors.As(err, new(heldBy))
+	if !isHeldByAnother {
 		return errors.Join(err, f.withdrawRequest())
 	}
 	if f.request.Locked() {
@@ -114,7 +117,7 @@ const requestPoll = 250 * time.Millisecond
 func (f *file) OnPreempt(ctx context.Context, stop func(requester []byte)) {
 	go func() {
 		for ctx.Err() == nil {
-			if requester, stands, _ := f.request.holder(); stands {
+			if requester, isRequested, _ := f.request.holder(); isRequested {
 				stop(requester)
 				return
 			}

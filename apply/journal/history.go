@@ -116,8 +116,10 @@ func (h *history) add(r Record) {
 	if h.plan == nil {
 		return
 	}
-	waits := r.Kind == KindBegin && r.Begin.Waiting && len(h.runs) > 0
-	starts := (r.Kind == KindBegin && !waits) || r.Kind == KindResume
+	// A begin record that only makes a suspended plan resumable again does not start a run. But an empty history gets
+	// an entry even then, because the methods end and History need one.
+	onlyReinstates := r.Kind == KindBegin && r.Begin.Waiting && len(h.runs) > 0
+	starts := (r.Kind == KindBegin && !onlyReinstates) || r.Kind == KindResume
 	ends := r.Kind == KindStop || r.Kind == KindEnd
 	// A cancel, or an apply that finds nothing left to do, writes only an end record. It is recognized by
 	// its holder, and gets a separate entry.
@@ -139,7 +141,7 @@ func (h *history) start(r Record) {
 		Host:    h.holder.Host,
 		Commit:  h.holder.Commit,
 		Plan:    *h.plan,
-		Result:  Aborted,
+		Result:  Aborted, // This stays unless a later record ends the run.
 	}
 	if r.Kind == KindResume {
 		run.Command += " -resume"
@@ -184,7 +186,9 @@ func (j *Journal) History(ctx context.Context) ([]Run, error) {
 		entry.Plan.text = nil // Drop unknown fields, which the report's JSON schema does not have.
 		runs = append(runs, entry.Run)
 	}
-	if s.history.plan == nil || runs[0].Result != Aborted {
+	// The newest run also looks aborted while it is still running. Only the lock tells the difference.
+	mayBeRunning := s.history.plan != nil && runs[0].Result == Aborted
+	if !mayBeRunning {
 		return runs, nil
 	}
 	holder, err := j.HeldBy(ctx)

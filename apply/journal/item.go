@@ -54,9 +54,11 @@ func (r Request) compare(other Request) int {
 	)
 }
 
-// The rest of this file converts items to and from their stored form. That form has one number, and
-// the operation says what the number means. So each type that has an operation and items has its own
-// JSON methods. A type that embeds Request must define them too, or it would lose its other fields.
+// The rest of this file converts items to and from their stored form. That form has a single number for the fields
+// Step, Partition and Broker. Only the Op tells which field is meant, so an Item cannot be decoded alone. Instead,
+// the types that hold both an Op and items have JSON methods.
+//
+// A type that embeds Request needs JSON methods of its own. The promoted methods would drop its other fields.
 
 type storedItem struct {
 	Address plans.Address `json:"address"`

@@ -66,8 +66,8 @@ type Journal struct {
 	records fingerprint
 	// current is true if the log was read after Lock, and no write has failed since.
 	current bool
-	// limit is the size of the records, in bytes, at which to consider the next checkpoint.
-	limit int
+	// nextCheckpointBytes is the size of the records at which to consider the next checkpoint.
+	nextCheckpointBytes int
 
 	// declaredMinISR is nil unless LimitRestores was called.
 	declaredMinISR DeclaredMinISR
@@ -310,7 +310,8 @@ func (j *Journal) append(ctx context.Context, r Record) error {
 	// Computing a checkpoint takes time, so it is only tried if the log has grown enough, or after a
 	// record that can make the state smaller. A checkpoint must not separate a write from its answer.
 	canShrink := r.Kind == KindBegin || r.Kind == KindEnd || r.Kind == KindCursor
-	isWorthTrying := j.records.bytes >= minSaving && (j.records.bytes >= j.limit || canShrink)
+	hasGrown := j.records.bytes >= j.nextCheckpointBytes
+	isWorthTrying := j.records.bytes >= minSaving && (hasGrown || canShrink)
 	if r.Kind == KindWrite || !isWorthTrying {
 		return nil
 	}
@@ -328,8 +329,9 @@ func (j *Journal) checkpoint(ctx context.Context, force bool) error {
 	if err != nil {
 		return err
 	}
-	j.limit = len(text) + max(len(text)/2, minSaving)
-	if !force && j.records.bytes < j.limit {
+	neededSaving := max(len(text)/2, minSaving) // To save half of the new size is to save a third of the old size.
+	j.nextCheckpointBytes = len(text) + neededSaving
+	if !force && j.records.bytes < j.nextCheckpointBytes {
 		return nil
 	}
 	if err := j.log.Checkpoint(ctx, text); err != nil {

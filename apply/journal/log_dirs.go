@@ -23,7 +23,7 @@ func (s *State) addLogDirs(r Record) {
 			}
 		}
 	}
-	for _, move := range r.LogDirMoves {
+	for _, move := range r.LogDirMoves { // Only ended and lost records have this field.
 		delete(s.LogDirMoves, move.Request())
 		if r.Kind == KindLost {
 			// Forget the request, so that -resume sends it again.

@@ -19,16 +19,21 @@ type DeclaredMinISR func(ctx context.Context, topic string) (state.ConfigValue, 
 func (j *Journal) LimitRestores(declared DeclaredMinISR) { j.declaredMinISR = declared }
 
 func (j *Journal) limitRestores(ctx context.Context, settings map[temporary.Key]temporary.Setting) {
+	if j.declaredMinISR == nil {
+		return
+	}
 	for key, s := range settings {
-		if j.declaredMinISR == nil || !s.IsMinISR() || s.Prior == nil {
+		if !s.IsMinISR() || s.Prior == nil {
 			continue
 		}
 		limit, declared := j.declaredMinISR(ctx, s.Of)
-		switch {
-		case !declared || number(*s.Prior) <= number(limit.Value): // The recorded value stays.
-		case limit.Source == state.SourceTopic:
+		if !declared || number(*s.Prior) <= number(limit.Value) {
+			continue
+		}
+		if limit.Source == state.SourceTopic {
 			s.Prior = &limit.Value
-		default: // The topic inherits the declared value, so a restore removes the override.
+		} else {
+			// The topic inherits the declared value, so a restore removes the override.
 			s.Prior, s.Inherited = nil, &limit
 		}
 		settings[key] = s

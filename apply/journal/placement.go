@@ -11,7 +11,7 @@ import (
 
 // A reassignment names all replicas of a partition. If it is based on the metadata of a broker that is behind, it
 // undoes the last move. So the state remembers where ballast has put each partition, for as long as brokers can be
-// behind. That outlasts the move, the run and the plan.
+// behind, even if the move, the run or the plan has ended by then.
 
 // Placement is the set of replicas that ballast has last given to a partition.
 type Placement struct {
@@ -54,7 +54,8 @@ func (s *State) answerPlacements(w *Write, r Record) {
 		case w.Op == opReassign && outcome == Accepted:
 			s.place(move, move.After, r.At)
 		case w.Op == opReassign && outcome == Refused:
-			s.Placements[move.Key()] = s.replaced[move.Key()] // An empty one is not recent, and is dropped.
+			// If the partition had no placement, this stores the zero value, which addPlacements then drops as too old.
+			s.Placements[move.Key()] = s.replaced[move.Key()]
 		case w.Op == OpCancel && outcome == Accepted:
 			s.place(move, move.Before, r.At)
 		}

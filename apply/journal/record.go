@@ -60,7 +60,7 @@ type Record struct {
 	LogDirMoves []plans.LogDirMove `json:"log_dir_moves,omitempty"`
 	// Arrived is set in a lost record if its moves have finished, but did not complete a task of the plan.
 	Arrived bool `json:"arrived,omitempty"`
-	// Note is set in stop records. It says why the run stopped.
+	// Note says why the run stopped, in a stop record. In an end record, it says why the run is incomplete.
 	Note string `json:"note,omitempty"`
 	// Cancelled is set in an end record if `ballast cancel` has ended the plan.
 	Cancelled bool `json:"cancelled,omitempty"`

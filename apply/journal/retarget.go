@@ -28,8 +28,8 @@ func (s *State) OwnsMove(tp state.TopicPartition, target []state.BrokerID) bool 
 	return ok && (state.SameSet(m.After, target) || state.SameSet(s.Retargets[tp].Earlier, target))
 }
 
-// MoveOf returns a partition's entry in Moves. If a retarget got no answer, the live partition p decides
-// which target it has. p can be nil.
+// MoveOf returns a partition's entry in Moves. If a retarget got no answer, and the live partition p still has the
+// earlier target, the result has the earlier target too. p can be nil.
 func (s *State) MoveOf(tp state.TopicPartition, p *state.Partition) plans.Move {
 	m := s.Moves[tp]
 	if earlier := s.Retargets[tp].Earlier; p != nil && state.SameSet(p.Target(), earlier) {
@@ -38,8 +38,9 @@ func (s *State) MoveOf(tp state.TopicPartition, p *state.Partition) plans.Move {
 	return m
 }
 
-// InheritedCopies returns the new replicas of each retargeted move that Kafka no longer lists as being added.
-// Kafka can end such a move before they are in sync. The result then has those that are still catching up.
+// InheritedCopies returns the copies that each retargeted move has taken over from the earlier move, and that Kafka no
+// longer lists as being added. Kafka can end the new move before these copies are in sync. For a move that has ended,
+// the result has only the copies that are still catching up.
 func (s *State) InheritedCopies(live *state.Snapshot) map[state.TopicPartition][]state.BrokerID {
 	inherited := map[state.TopicPartition][]state.BrokerID{}
 	for tp, r := range s.Retargets {
@@ -61,18 +62,23 @@ func (s *State) InheritedCopies(live *state.Snapshot) map[state.TopicPartition][
 
 // answerMove records Kafka's answer to a reassignment. If Kafka refused a retarget, the earlier move continues.
 func (s *State) answerMove(m plans.Move, outcome Outcome) {
-	tp := m.Key()
-	r, isRetarget := s.Retargets[tp]
-	switch {
-	case isRetarget && outcome != Unanswered:
-		if outcome == Refused {
-			m.After = r.Earlier
-		}
-		r.Earlier = nil
-		s.Moves[tp], s.Retargets[tp] = m, r
-	case outcome == Refused:
-		s.forgetMove(tp)
+	if outcome == Unanswered {
+		return
 	}
+	tp := m.Key()
+	retarget, isRetarget := s.Retargets[tp]
+	if !isRetarget {
+		if outcome == Refused {
+			s.forgetMove(tp)
+		}
+		return
+	}
+	if outcome == Refused {
+		m.After = retarget.Earlier
+	}
+	retarget.Earlier = nil
+	s.Moves[tp] = m
+	s.Retargets[tp] = retarget
 }
 
 func (s *State) forgetMove(tp state.TopicPartition) {

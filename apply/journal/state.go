@@ -205,7 +205,9 @@ func (s *State) add(r Record) {
 	case KindPace:
 		s.Pace = r.Pace
 	case KindPause:
-		s.since = s.since.Add(r.At.Sub(s.Last.At)) // No run was active since the last record.
+		// No run was active since the last record. Shift the start, so that a resume does not add that time to Spent.
+		idle := r.At.Sub(s.Last.At)
+		s.since = s.since.Add(idle)
 	case KindStop:
 		s.Note = r.Note
 	case KindEnd:
@@ -250,7 +252,8 @@ func (s *State) addWrite(w *Write) {
 }
 
 // reorderMove applies a demotion's replica order to the record of a running move, so that a cancel does not put the
-// demoted broker first again. The record stays if Kafka refuses the demotion, because the move continues.
+// demoted broker first again. For example, demoting broker 1 turns [1 2 3] -> [1 2 4] into [2 1 3] -> [2 4 1]. The
+// record stays if Kafka refuses the demotion, because the move continues.
 func (s *State) reorderMove(demotion plans.Move) {
 	if !s.OwnsMove(demotion.Key(), demotion.After) {
 		return

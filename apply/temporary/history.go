@@ -38,7 +38,11 @@ func (h *History) Add(record Setting) {
 // the record that has this value in Ours. Otherwise it returns the record itself. Both arguments can be
 // nil.
 func (h *History) WithShown(record *Setting, shown *string) *Setting {
-	if record == nil || shown == nil || slices.Contains(record.Ours, *shown) || !h.written[valueOf(record.Key, *shown)] {
+	if record == nil || shown == nil {
+		return record
+	}
+	hasForgotten := !slices.Contains(record.Ours, *shown) && h.written[valueOf(record.Key, *shown)]
+	if !hasForgotten {
 		return record
 	}
 	completed := *record

@@ -1,7 +1,6 @@
 package temporary
 
 import (
-	"cmp"
 	"fmt"
 	"iter"
 
@@ -45,9 +44,12 @@ func LowMinISRs(s *state.Snapshot) (topics []*state.Topic, inherited int) {
 	return topics, inherited
 }
 
-// RefillThrottles maps each throttle that slows the refill of a broker's disk to the refilling broker. These throttles
-// protect clients from the refill traffic, so they are not leftovers. A replica list counts only if its rate is set
-// too. For a cluster-wide rate, the result also has the key without a broker.
+// RefillThrottles returns the throttles that slow a refill, each with the refilling broker. A broker refills when it
+// fetches much of its data again, for example onto a new disk. These throttles protect clients from that traffic, so
+// they are not leftovers.
+//
+// A throttled replica list counts only if the matching rate is set too. If that rate is a cluster-wide default, the
+// result has both the broker's key and the default's key.
 func RefillThrottles(s *state.Snapshot) map[Key]state.BrokerID {
 	needed := map[Key]state.BrokerID{}
 	refills := refillingBrokers(s)
@@ -59,11 +61,16 @@ func RefillThrottles(s *state.Snapshot) map[Key]state.BrokerID {
 		t := &s.Topics[i]
 		for list, rate := range rateOfList {
 			for throttled, refilling := range listedForRefill(t, list, refills) {
-				value := cmp.Or(s.Broker(throttled), &state.Broker{}).Config[rate]
+				broker := s.Broker(throttled)
+				if broker == nil {
+					continue
+				}
+				value := broker.Config[rate]
 				if value.Value == "" || value.Source == state.SourceDefault {
 					continue
 				}
-				needed[TopicKey(t.Name, list)], needed[BrokerKey(throttled, rate)] = refilling, refilling
+				needed[TopicKey(t.Name, list)] = refilling
+				needed[BrokerKey(throttled, rate)] = refilling
 				if value.Source == state.SourceCluster {
 					needed[Key{Type: state.BrokerResource, Name: rate}] = refilling
 				}

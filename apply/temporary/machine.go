@@ -70,7 +70,8 @@ func Set(key Key, record *Setting, want string, seen Observed, attempt Attempt) 
 	}
 	next := record.with(want, attempt.Suffix, seen.Own)
 	notShownYet := !attempt.Confirmed && state.SameOverride(seen.Own, record.Prior)
-	if !record.hasWritten(seen.Own) && !notShownYet {
+	changedByOthers := !record.hasWritten(seen.Own) && !notShownYet
+	if changedByOthers {
 		return setAfterChange(*record, want, seen, attempt)
 	}
 	written := !record.Restored && state.SameOverride(record.Latest(), next.Latest())
@@ -93,7 +94,7 @@ func setFirst(key Key, want string, seen Observed, attempt Attempt) (Action, Set
 		return Write, next
 	}
 	switch inEffect := parseCount(seen.Effective.Value); {
-	case inEffect == 0:
+	case inEffect == unknownMinISR:
 		return Wait, Setting{}
 	case inEffect <= parseCount(want):
 		return InPlace, Setting{}
@@ -151,9 +152,11 @@ func entriesOf(lists ...string) map[string]bool {
 	return entries
 }
 
-// with returns the record as it will be after writing the wanted value. A suffix that is not empty
-// replaces the last digits of that value. The argument shown is the value that brokers show now. If it is
-// one of ballast's, it stays in Ours, however many writes have failed since.
+// with returns the record as it will be after writing the wanted value. A suffix that is not empty replaces the last
+// digits of that value.
+//
+// The argument shown is the value that brokers show now. If ballast has written that value, it stays in Ours even if
+// it is older than the last keptValues. Otherwise, after a few failed writes, it would look like somebody else's.
 func (s Setting) with(want, suffix string, shown *string) Setting {
 	if s.isList() {
 		want = mergeLists(s.Prior, want)
@@ -164,11 +167,12 @@ func (s Setting) with(want, suffix string, shown *string) Setting {
 		want = withSuffix(want, s.Suffix)
 	}
 	showsOurs := s.IsOurs(shown)
-	isCovered := func(value string) bool { return value == want || s.hasSuffix(value) }
-	ours := slices.DeleteFunc(slices.Clone(s.Ours), isCovered)
+	isRedundant := func(value string) bool { return value == want || s.hasSuffix(value) }
+	ours := slices.DeleteFunc(slices.Clone(s.Ours), isRedundant)
 	ours = append(ours, want)
 	s.Ours = ours[max(len(ours)-keptValues, 0):]
-	if showsOurs && !s.IsOurs(shown) { // The cut above has dropped it.
+	hasDroppedShown := showsOurs && !s.IsOurs(shown)
+	if hasDroppedShown {
 		s.Ours[0] = *shown
 	}
 	s.Restored = false
@@ -214,7 +218,7 @@ func Release(record Setting, seen Observed, inherited int) Action {
 		return Restore
 	}
 	switch restored := record.PriorMinISR(inherited); {
-	case restored == 0:
+	case restored == unknownMinISR:
 		return Wait
 	case restored < parseCount(*seen.Own):
 		return Yield
@@ -231,7 +235,10 @@ func (s Setting) PriorMinISR(inherited int) int {
 	return parseCount(*s.Prior)
 }
 
-// parseCount parses a non-negative integer. It returns 0 if the text is not one.
+// unknownMinISR is what parseCount returns for a missing min ISR. A real min ISR is at least 1.
+const unknownMinISR = 0
+
+// parseCount parses a non-negative integer. It returns 0 for any other text.
 func parseCount(text string) int {
 	n, _ := strconv.Atoi(strings.TrimSpace(text))
 	return max(n, 0)
@@ -245,7 +252,11 @@ func WithoutHolds(s *state.Snapshot, records []Setting) *state.Snapshot {
 	out.Topics = slices.Clone(s.Topics)
 	for _, record := range records {
 		t := out.Topic(record.Of)
-		if !record.IsMinISR() || t == nil || record.IsOfDeletedTopic(t) || !record.IsOurs(record.OwnValue(t.Config)) {
+		if !record.IsMinISR() || t == nil {
+			continue
+		}
+		isStillHeld := !record.IsOfDeletedTopic(t) && record.IsOurs(record.OwnValue(t.Config))
+		if !isStillHeld {
 			continue
 		}
 		prior := record.Inherited

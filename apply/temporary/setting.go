@@ -59,7 +59,7 @@ func (k Key) Broker() (state.BrokerID, bool) {
 // ids numerically.
 func (k Key) Compare(other Key) int {
 	return cmp.Or(
-		cmp.Compare(other.Type, k.Type),
+		cmp.Compare(other.Type, k.Type), // This is reversed, because BrokerResource is the higher number.
 		cmp.Compare(len(k.Of), len(other.Of)),
 		cmp.Compare(k.Of, other.Of),
 		cmp.Compare(k.Name, other.Name),
@@ -166,10 +166,15 @@ func (s Setting) Validate() error {
 	if !resourceName.MatchString(s.Of) {
 		return fmt.Errorf("it has a setting of %q, which is neither a topic nor a broker", s.Of)
 	}
-	if s.Suffix != "" && (s.Type != state.BrokerResource || !suffixForm.MatchString(s.Suffix)) {
+	isRate := s.Type == state.BrokerResource
+	if s.Suffix != "" && (!isRate || !suffixForm.MatchString(s.Suffix)) {
 		return fmt.Errorf("it has the suffix %q for %s", s.Suffix, s.Name)
 	}
-	if s.Prior != nil && !form.MatchString(strings.Join(strings.Fields(*s.Prior), "")) {
+	if s.Prior == nil {
+		return nil
+	}
+	withoutSpaces := strings.Join(strings.Fields(*s.Prior), "")
+	if !form.MatchString(withoutSpaces) {
 		return fmt.Errorf("it has %q for %s", *s.Prior, s.Name)
 	}
 	return nil

@@ -19,7 +19,9 @@ import (
 func NewSuffix(random uint64) string {
 	var candidates []int
 	for n := 1; n < 1000; n += 2 { // No multiple of 1,024 is odd.
-		isRound, isNextToRound, repeatsDigit := n%5 == 0, n == 1 || n%100 == 99, n%111 == 0
+		isRound := n%5 == 0
+		isNextToRound := n == 1 || n%100 == 99
+		repeatsDigit := n%111 == 0
 		if !isRound && !isNextToRound && !repeatsDigit {
 			candidates = append(candidates, n)
 		}
@@ -31,8 +33,8 @@ func NewSuffix(random uint64) string {
 // changes the rate by at most 2 %.
 const lowestSuffixed = 50_000
 
-// withSuffix rounds a rate down to the nearest value that ends in the suffix. A rate below lowestSuffixed
-// is returned unchanged, so the journal must record each of its changes.
+// withSuffix rounds a rate down to the nearest value that ends in the suffix: with 137, 2000000 becomes 1999137. A rate
+// below lowestSuffixed is returned unchanged, so the journal must record each of its changes.
 func withSuffix(rate, suffix string) string {
 	bytesPerSecond, err := strconv.ParseInt(rate, 10, 64)
 	if err != nil || bytesPerSecond < lowestSuffixed {
@@ -50,6 +52,7 @@ func (s Setting) hasSuffix(value string) bool {
 // Covers reports whether the journal's record s makes it unnecessary to record next, a newer record of the
 // same config. That is the case if a later run could restore the config from s alone.
 func (s Setting) Covers(next Setting) bool {
+	isBeingSteered := s.Suffix != "" && !s.Restored
 	hasNewValue := slices.ContainsFunc(next.Ours, func(value string) bool { return !s.hasWritten(&value) })
-	return s.Suffix != "" && !hasNewValue && !s.Restored && state.SameOverride(s.Prior, next.Prior)
+	return isBeingSteered && !hasNewValue && state.SameOverride(s.Prior, next.Prior)
 }

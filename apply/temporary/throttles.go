@@ -28,12 +28,12 @@ func ListThrottles(snap *state.Snapshot, recorded map[Key]Setting) []Throttle {
 		if !ok || v.Source == state.SourceDefault || v.Value == "" {
 			return
 		}
-		s := Throttle{Resource: k.Resource(), Name: k.Name, Value: v.Value, Source: v.Source}
-		if t, ok := recorded[k]; ok && t.IsOurs(k.OwnValue(config)) {
-			s.Ours = true
-			s.Prior = t.Prior
+		throttle := Throttle{Resource: k.Resource(), Name: k.Name, Value: v.Value, Source: v.Source}
+		if record, ok := recorded[k]; ok && record.IsOurs(k.OwnValue(config)) {
+			throttle.Ours = true
+			throttle.Prior = record.Prior
 		}
-		all = append(all, s)
+		all = append(all, throttle)
 	}
 	for _, b := range snap.Brokers {
 		add(BrokerKey(b.ID, state.FollowerRate), b.Config)

@@ -1,8 +1,9 @@
 // Package throttle chooses the throttles of copies, between brokers (KIP-73) and between log dirs
 // (KIP-113). It has no I/O and no clock.
 //
-// Each broker has a rate, which follows the broker's write delay, as in delay-based congestion control.
-// This package calls that control the gate. The ceiling is the configured throttle.
+// Each broker has a rate, which follows the broker's write delay, as in delay-based congestion control. The write delay
+// is how long producers wait for the broker. This package calls that control the gate. It is not one of the gates
+// that keep a move from starting. The ceiling is the configured throttle.
 //
 //  1. Slow start: from 2 MB/s, the rate grows every second while the delay stays low.
 //  2. Congestion avoidance: every 20 s, the rate rises if the delay is below a target, and falls if it is
@@ -12,6 +13,9 @@
 //     drained. Meanwhile the rate halves every 2 s. Slow start then raises it again.
 //  5. For 30 s after a cut, a broker whose rate is far below its best aims at a lower delay.
 //  6. A rate only grows while it is in use, and stays between 100 kB/s and the ceiling.
+//
+// A broker is on a ramp while its rate changes every second, and otherwise at rest. A copy transfers two things: its
+// backlog is the records that the partition already has, and live writes are those that producers add meanwhile.
 //
 // A throttle is a list of replicas on a topic, and a rate on each broker. Kafka holds back only the
 // listed replicas that are out of sync, but it charges all replication of a listed partition to the

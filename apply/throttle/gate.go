@@ -43,8 +43,8 @@ type broker struct {
 const (
 	firstRate = 2_000_000
 	minRate   = 100_000 // the lowest rate, unless the ceiling is lower; producers' writes come on top
-	// shortRise is the rate up to which a broker still counts as being at the lowest rate, once it has fallen to it.
-	shortRise = 4 * minRate
+	// A broker that has fallen to minRate counts as being at the lowest rate until it exceeds recoveredRate.
+	recoveredRate = 4 * minRate
 )
 
 const (
@@ -56,18 +56,25 @@ const (
 	cooldown     = 2 * time.Minute  // after a cut, the steps at rest grow back to their full size in this time
 )
 
-// The gate aims at these values of [delay.Reading.Ratio]. They are below 1, since the slowest writes wait many times as
-// long as the measured delay.
+// The gate aims at these values of [delay.Reading.Ratio], which is 1 if the delay is at its limit. They are below 1,
+// since the slowest writes wait many times as long as the measured delay.
 const (
 	rampTarget  = 0.5             // on a ramp, a rate grows until the delay reaches this
 	easingDelay = delay.NearLimit // above this, a rate falls
 	deviations  = 2.5             // at rest, a rate stops growing this many mean deviations below easingDelay
 )
 
-// The largest change of a rate in one adjustment, and the factors of a cut.
+// One adjustment changes a rate by at most these fractions.
 const (
-	slowStartStep, rampStep, restStep = 0.6, 0.1, 0.25
-	cutFactor, deepCutFactor          = 0.8, 0.5
+	slowStartStep = 0.6
+	rampStep      = 0.1
+	restStep      = 0.25
+)
+
+// A cut multiplies a rate by one of these factors.
+const (
+	cutFactor     = 0.8
+	deepCutFactor = 0.5
 )
 
 // StartSlowly makes all brokers start at a low rate, which [Rates.Steer] then raises. Without
@@ -84,8 +91,9 @@ func (r *Rates) StartSlowly() {
 // as having no delay.
 func (r *Rates) Steer(now time.Time, readings map[state.BrokerID]delay.Reading) {
 	for id, b := range r.brokers {
-		isClimbing := b.isRamping(b.measuredAt) && b.isRising
-		if b.paused || isClimbing { // the ramp lasts for as long as the rate keeps changing
+		// A ramp lasts for as long as the rate keeps changing.
+		wasClimbing := b.isRamping(b.measuredAt) && b.isRising
+		if b.paused || wasClimbing {
 			b.ramp(now)
 		}
 		if b.paused {
@@ -93,7 +101,9 @@ func (r *Rates) Steer(now time.Time, readings map[state.BrokerID]delay.Reading) 
 		}
 		wasHigh, rateBefore := b.isHigh, b.rate
 		b.addReading(now, readings[id].Ratio())
-		b.paused = b.paused && (b.isHigh || b.isDraining(now))
+		if !b.isHigh && !b.isDraining(now) {
+			b.paused = false
+		}
 		switch {
 		case b.used() == 0: // it copies nothing
 		case now.Sub(b.cutAt) < cutInterval: // the last cut has not taken effect yet
@@ -104,7 +114,8 @@ func (r *Rates) Steer(now time.Time, readings map[state.BrokerID]delay.Reading) 
 		}
 		r.noteLowest(now, b)
 		b.noteWorst(readings[id], rateBefore)
-		if throughput, _ := r.throughput(id, quotaWindow); !b.isHigh {
+		if !b.isHigh {
+			throughput, _ := r.throughput(id, quotaWindow)
 			b.highest = max(b.highest, min(throughput, r.rateOf(b)))
 			r.highest = max(r.highest, b.highest)
 		}
@@ -142,10 +153,12 @@ func (b *broker) interval(now time.Time) time.Duration {
 
 // addReading adds a delay ratio to the broker's moving averages, which cover about one interval.
 func (b *broker) addReading(now time.Time, ratio float64) {
-	weight := 1 - math.Exp(-now.Sub(b.measuredAt).Seconds()/b.interval(now).Seconds())
-	weighted := min(ratio*b.sensitivity(now), 1)
-	b.deviation += weight * (math.Abs(weighted-b.delayRatio) - b.deviation)
-	b.delayRatio += weight * (weighted - b.delayRatio)
+	intervalsPassed := now.Sub(b.measuredAt).Seconds() / b.interval(now).Seconds()
+	weight := 1 - math.Exp(-intervalsPassed) // the older the averages are, the more the new reading counts
+	reading := min(ratio*b.sensitivity(now), 1)
+	distance := math.Abs(reading - b.delayRatio)
+	b.deviation += weight * (distance - b.deviation)
+	b.delayRatio += weight * (reading - b.delayRatio)
 	b.isHigh = ratio > 1
 	b.measuredAt = now
 }
@@ -157,7 +170,9 @@ func (b *broker) sensitivity(now time.Time) float64 {
 	if now.Sub(b.cutAt) >= relapseTime {
 		return 1
 	}
-	return min(max(cutFactor*b.highest/b.rate, 1), 2)
+	rateAfterOneCut := cutFactor * b.highest
+	timesSlower := rateAfterOneCut / b.rate
+	return min(max(timesSlower, 1), 2)
 }
 
 // isDraining reports whether the writes that queued up before a recent cut are still waiting. One low
@@ -178,12 +193,12 @@ func (r *Rates) cut(now time.Time, id state.BrokerID, wasHigh bool) {
 	b := r.brokers[id]
 	sinceCut := now.Sub(b.cutAt)
 	switch {
-	case sinceCut >= quotaWindow:
+	case sinceCut >= quotaWindow: // there was no recent cut
 		r.lower(b, min(b.used(), r.achieved(now, id)), cutFactor)
 		b.threshold = b.rate
-	case wasHigh: // the broker itself may have stalled, so keep its threshold
+	case wasHigh: // the last cut has not helped; the broker itself may have stalled, so keep its threshold
 		r.lower(b, b.rate, deepCutFactor)
-	default:
+	default: // the delay fell after the last cut, and is already high again
 		b.threshold = max(cutFactor*r.rateOf(b), r.floor())
 		r.lower(b, b.rate, deepCutFactor)
 	}
@@ -206,9 +221,10 @@ func (r *Rates) lower(b *broker, inUse, factor float64) {
 func (r *Rates) adjust(now time.Time, id state.BrokerID) {
 	b := r.brokers[id]
 	before := b.rate
+	isRateInUse := b.used() >= b.rate/2
 	switch {
 	case b.paused: // the longer the queues take to drain, the less room there is for copies
-		r.lower(b, b.rate, math.Sqrt(deepCutFactor))
+		r.lower(b, b.rate, math.Sqrt(deepCutFactor)) // two adjustments make one deep cut
 	case b.delayRatio > easingDelay:
 		// The step grows from nothing at easingDelay to restStep at the limit.
 		step := restStep * (b.delayRatio - easingDelay) / (1 - easingDelay)
@@ -216,19 +232,8 @@ func (r *Rates) adjust(now time.Time, id state.BrokerID) {
 		if !b.isRamping(now) { // on a ramp, the average is too short to say much
 			b.threshold = b.rate
 		}
-	case b.used() >= b.rate/2 && b.rate < float64(r.ceiling): // only a rate that is in use grows
-		// If the delay is low although the rate is well above the threshold, the cause of the last cut is
-		// over. If the rate is also far below the best one of this run, return to slow start.
-		if b.isCalm() && b.rate > b.threshold/cutFactor && b.rate < r.highest*2/3 {
-			b.threshold = cutFactor * r.highest
-			b.ramp(now)
-		}
-		// Keep the rate near the achieved one. A much higher rate would be untested, and would hit the
-		// broker all at once when the copies can use it. The square root allows for a delay that grows
-		// faster than the load.
-		const mostUnused = 8
-		usable := r.achieved(now, id) * min(math.Sqrt(rampTarget/b.delayRatio), mostUnused)
-		b.rate = max(b.rate, min(r.raised(now, b), usable))
+	case isRateInUse && b.rate < float64(r.ceiling):
+		r.raise(now, id)
 	}
 	b.adjustedAt = now
 	b.isRising = b.rate > (1+leastChange)*before
@@ -237,19 +242,42 @@ func (r *Rates) adjust(now time.Time, id state.BrokerID) {
 	}
 }
 
-// raised returns the next rate of a broker, in proportion to its distance from the target delay.
-func (r *Rates) raised(now time.Time, b *broker) float64 {
-	headroom := max(1-b.delayRatio/rampTarget, 0)
-	switch {
-	case !b.isRamping(now):
+// raise raises the rate of a broker, as far as its delay and its throughput allow.
+func (r *Rates) raise(now time.Time, id state.BrokerID) {
+	b := r.brokers[id]
+	rateBeforeCut := b.threshold / cutFactor
+	causeOfCutIsOver := b.isCalm() && b.rate > rateBeforeCut
+	isFarBelowBest := b.rate < r.highest*2/3
+	if causeOfCutIsOver && isFarBelowBest { // return to slow start
+		b.threshold = cutFactor * r.highest
+		b.ramp(now)
+	}
+	// Keep the rate near the throughput. A much higher rate would be untested, and would hit the broker all at once
+	// when the copies can use it. The delay can grow faster than the load, so room for four times the delay allows
+	// only twice the throughput.
+	const maxFactor = 8
+	roomForDelay := rampTarget / b.delayRatio
+	safeRate := r.achieved(now, id) * min(math.Sqrt(roomForDelay), maxFactor)
+	next := min(r.nextHigherRate(now, b), safeRate)
+	b.rate = max(b.rate, next)
+}
+
+// nextHigherRate returns a broker's rate after one step up. The step shrinks to 0 as the delay nears its target.
+func (r *Rates) nextHigherRate(now time.Time, b *broker) float64 {
+	if !b.isRamping(now) {
 		// Latency spikes lower the throttle, so raise it slowly under jitter.
 		spike := b.delayRatio + deviations*b.deviation
-		headroom = max(1-spike/easingDelay, 0)
+		headroom := max(1-spike/easingDelay, 0)
 		// A broker far below the fastest one takes larger steps. Otherwise faster brokers that share its producers
 		// would use up the allowed delay.
-		step := restStep * math.Sqrt(b.rate*max(b.rate, r.highest))
-		cooledDown := min(now.Sub(b.cutAt).Seconds()/cooldown.Seconds(), 1)
+		fastest := max(b.rate, r.highest)
+		geometricMean := math.Sqrt(b.rate * fastest)
+		step := restStep * geometricMean
+		cooledDown := min(now.Sub(b.cutAt).Seconds()/cooldown.Seconds(), 1) // from 0 at a cut to 1
 		return b.rate + step*headroom*cooledDown
+	}
+	headroom := max(1-b.delayRatio/rampTarget, 0)
+	switch {
 	case b.rate < b.threshold:
 		return min(b.rate*(1+slowStartStep*headroom*headroom), b.threshold)
 	case now.Sub(r.began) < startPeriod:
@@ -261,17 +289,17 @@ func (r *Rates) raised(now time.Time, b *broker) float64 {
 // noteLowest tracks how long a broker has been at the lowest rate. A small rise does not reset that time.
 func (r *Rates) noteLowest(now time.Time, b *broker) {
 	switch {
-	case b.used() == 0, b.rate > shortRise:
+	case b.used() == 0, b.rate > recoveredRate:
 		b.lowestSince = time.Time{}
 	case b.rate <= r.floor() && b.lowestSince.IsZero():
 		b.lowestSince = now
 	}
 }
 
-// noteWorst keeps the reading that explains why a broker is slow. The latest reading does not, because slow copies
-// soon bring the delay back down.
+// noteWorst updates b.worst, which explains why a broker is slow. The latest reading cannot explain that, because slow
+// copies soon bring the delay back down.
 func (b *broker) noteWorst(latest delay.Reading, rateBefore float64) {
-	recovers := b.rate > max(rateBefore, shortRise)
+	recovers := b.rate > max(rateBefore, recoveredRate)
 	if recovers || latest.Delay >= b.worst.Delay {
 		b.worst = latest
 	}
@@ -288,16 +316,16 @@ func (r *Rates) updateUsual(now time.Time) {
 	}
 	if len(rates) > 0 {
 		slices.Sort(rates)
-		r.usual = max(rates[(len(rates)-1)/2], firstRate)
+		median := rates[(len(rates)-1)/2]
+		r.usual = max(median, firstRate)
 	}
 }
 
-// SingleCopyRate returns the bytes per second that a broker copies, if its write delay keeps it below the
-// ceiling. Such a broker should have only one large copy in each direction. For any other broker, it
-// returns 0.
+// SingleCopyRate returns the bytes per second that a broker copies, if its own write delay keeps it below the ceiling.
+// For any other broker, it returns 0.
 //
-// A second copy would not make a limited broker faster. It would add its live writes, and enlarge every
-// fetch that producers wait for.
+// A broker that is limited in this way should have only one large copy in each direction. A second copy would not make
+// the broker faster. That copy would only add more live writes, and enlarge every fetch that producers wait for.
 func (r *Rates) SingleCopyRate(id state.BrokerID) int64 {
 	b := r.brokers[id]
 	if r.Of(id) >= r.ceiling || (b != nil && b.waitsForPeer) {

@@ -42,9 +42,9 @@ func (c *Copy) Sides(both bool) []Side {
 	return sides
 }
 
-// Lists returns the lists of throttled replicas for copies, in the form PARTITION:BROKER,…. It
-// also returns the copies that fit into them, in their order. The function capacity returns how many bytes
-// a list can have.
+// Lists returns the throttled replica lists for some copies, in the form PARTITION:BROKER,…. The function capacity
+// returns how many bytes a list can have. Once a copy overflows a list, that copy and all later copies for that list
+// are left out. The result listed has the other copies, in the given order.
 func Lists(
 	copies []*Copy, bothSides bool, capacity func(temporary.Key) int,
 ) (lists map[temporary.Key]string, listed []*Copy) {
@@ -75,11 +75,15 @@ func Lists(
 // withoutRepeats keeps each entry of a list once. A move and its replacement have entries in common.
 func withoutRepeats(list string) string {
 	seen := map[string]bool{}
-	return strings.Join(slices.DeleteFunc(strings.Split(list, ","), func(entry string) bool {
-		isRepeated := seen[entry]
-		seen[entry] = true
-		return isRepeated
-	}), ",")
+	entries := strings.Split(list, ",")
+	unique := entries[:0]
+	for _, entry := range entries {
+		if !seen[entry] {
+			seen[entry] = true
+			unique = append(unique, entry)
+		}
+	}
+	return strings.Join(unique, ",")
 }
 
 func (c *Copy) entries(s Side) string {

@@ -21,7 +21,7 @@ const (
 	ByCeiling   Limit = "ceiling"    // the throttle of the configuration, which some broker has reached
 	BySlowStart Limit = "slow_start" // the rate is still rising
 	ByProducers Limit = "producers"  // the write delay of some brokers
-	ByGate      Limit = "gate"       // all other moves wait for a gate
+	ByGate      Limit = "gate"       // all other moves wait for a health check before they start
 )
 
 // Pace is how fast the copies of a run are at one moment, and why.
@@ -30,7 +30,7 @@ type Pace struct {
 	Rate float64 `json:"rate"`
 	// WriteDelay is the slowest broker's delay. It is nil if it is not measured.
 	WriteDelay *float64 `json:"write_delay_seconds,omitempty"`
-	// LimitedBy is "" if it is none of the limits.
+	// LimitedBy is "" if none of the limits applies.
 	LimitedBy Limit `json:"limited_by,omitempty"`
 	// Slowed is set for ByProducers.
 	Slowed []state.BrokerID `json:"slowed_brokers,omitempty"`
@@ -128,7 +128,7 @@ func (r *Rates) WorstReading(id state.BrokerID) delay.Reading {
 	return delay.Reading{}
 }
 
-// Report is how the write delay of the slowest broker behaved during the copies of a run.
+// Report sums up the write delay of the slowest broker during the copies of a run.
 type Report struct {
 	Before        float64          `json:"before_seconds"`
 	Mean          float64          `json:"mean_seconds"`
@@ -142,7 +142,7 @@ type Report struct {
 func (r *Report) Add(delay, lasted time.Duration, slowed []state.BrokerID) {
 	r.Highest = max(r.Highest, delay.Seconds())
 	r.Seconds += lasted.Seconds()
-	if r.Seconds > 0 {
+	if r.Seconds > 0 { // This is a running mean, weighted by time.
 		r.Mean += (delay.Seconds() - r.Mean) * lasted.Seconds() / r.Seconds
 	}
 	if len(slowed) > 0 {

@@ -44,14 +44,17 @@ type quota struct {
 
 // next notes a demand, and returns the value that meets it.
 //
-// Raising a throttle releases eleven seconds' worth of the increase in one burst. Lowering it stops the copies for
-// seconds, and then lets them run at the old rate. Both patterns repeat in every quota window, so only small steps are
-// harmless. So while the rate changes every second, the value is the mean demand over the window. With that value, the
-// copies run at the demanded rate.
+// Kafka compares a throttle with the mean rate over its window. So raising a throttle releases eleven seconds' worth of
+// the increase in one burst. Lowering it stops the copies for seconds, and then lets them run at the old rate. Both
+// patterns repeat in every window, and only small steps are harmless.
+//
+// On a ramp, the steps are large. The value is then the mean demand over the window, not the latest demand. With that
+// value, the copies run at the demanded rate.
 func (q *quota) next(now time.Time, want demand) float64 {
 	if n := len(q.demanded); n > 0 && now.Sub(q.demanded[n-1].at) < quotaWindow {
 		last := q.demanded[n-1]
-		q.demanded.add(sample{now, last.bytes + q.last.total()*now.Sub(last.at).Seconds()})
+		bytesSince := q.last.total() * now.Sub(last.at).Seconds()
+		q.demanded.add(sample{now, last.bytes + bytesSince})
 	} else {
 		q.demanded = series{{at: now}} // Kafka forgets the window of a throttle that is not in use, too
 	}
@@ -63,24 +66,37 @@ func (q *quota) next(now time.Time, want demand) float64 {
 	return max(value, want.lowest())
 }
 
+// pastWindow is the part of Kafka's window that will still count at the end of the next second.
+const pastWindow = quotaWindow - rampInterval
+
 // onRamp returns the throttle that lets exactly the demand pass in the next second, given the bytes that
 // Kafka has already counted in its window.
 func (q *quota) onRamp(now time.Time, want demand) float64 {
-	const before = quotaWindow - rampInterval
-	bytes, seconds := q.demanded.lastOf(before)
-	// Kafka lets copies spend the window's unused quota in one burst. After a cut, this credit is limited to a fraction
-	// of a second.
-	const creditSeconds = 0.25
-	if len(q.copied) > 1 && !want.cutAt.IsZero() {
-		unmeasured := min(max(now.Sub(q.copied[len(q.copied)-1].at), 0), before)
-		if copied, _ := q.copied.lastOf(before - unmeasured); copied > 0 { // otherwise Kafka's window begins anew
-			backlogSince := (unmeasured.Seconds() + creditSeconds) * want.backlog
-			liveWrites := seconds * want.live
-			passed := copied + backlogSince + liveWrites
-			bytes = min(bytes, max(passed, bytes/2)) // Kafka may have counted live writes that were not measured
-		}
+	pastBytes, pastSeconds := q.demanded.lastOf(pastWindow)
+	wasCut := !want.cutAt.IsZero()
+	isMeasured := len(q.copied) > 1
+	if wasCut && isMeasured {
+		pastBytes = q.withoutUnused(now, want, pastBytes, pastSeconds)
 	}
-	return (bytes + want.total()*rampInterval.Seconds()) / (seconds + rampInterval.Seconds())
+	nextBytes := want.total() * rampInterval.Seconds()
+	return (pastBytes + nextBytes) / (pastSeconds + rampInterval.Seconds())
+}
+
+// withoutUnused lowers the bytes that were demanded in the past seconds to about those that have really passed. Kafka
+// would let the copies spend the difference in one burst.
+func (q *quota) withoutUnused(now time.Time, want demand, demanded, seconds float64) float64 {
+	const allowedBurstSeconds = 0.25
+	measuredAt := q.copied[len(q.copied)-1].at
+	unmeasured := min(max(now.Sub(measuredAt), 0), pastWindow)
+	copied, _ := q.copied.lastOf(pastWindow - unmeasured)
+	if copied <= 0 { // Kafka's window begins anew
+		return demanded
+	}
+	backlogSince := (unmeasured.Seconds() + allowedBurstSeconds) * want.backlog
+	liveWrites := seconds * want.live
+	passed := copied + backlogSince + liveWrites
+	passed = max(passed, demanded/2) // Kafka may have counted live writes that were not measured
+	return min(demanded, passed)
 }
 
 // isUrgent reports whether a new value cannot wait: the copies would not end, a high write delay has cut
@@ -99,8 +115,12 @@ func (q *quota) isUrgent(value float64, want demand) bool {
 // is only an estimate, so a throttle can stay slightly too high when that rate falls.
 func (q *quota) isWorthWriting(value float64, want demand) bool {
 	tolerance := leastChange * want.backlog
-	harmlessExcess := min(0.1*want.live, max(0.25*want.backlog, firstRate))
-	return value > q.value+tolerance || value < q.value-tolerance-harmlessExcess
+	errorOfEstimate := 0.1 * want.live
+	maxExcess := max(0.25*want.backlog, firstRate) // an excess speeds up the backlog
+	harmlessExcess := min(errorOfEstimate, maxExcess)
+	mustRise := value > q.value+tolerance
+	mustFall := value < q.value-tolerance-harmlessExcess
+	return mustRise || mustFall
 }
 
 // sample is a running total of bytes at a moment.
@@ -112,6 +132,7 @@ type sample struct {
 // series has the samples that cover the last quota window, oldest first.
 type series []sample
 
+// add appends a sample. It drops the oldest samples for as long as the others still cover a whole window.
 func (s *series) add(next sample) {
 	*s = append(*s, next)
 	for len(*s) > 2 && next.at.Sub((*s)[1].at) >= quotaWindow {
@@ -125,11 +146,12 @@ func (s series) lastOf(span time.Duration) (bytes, seconds float64) {
 	last := s[len(s)-1]
 	start := last.at.Add(-span)
 	for i, from := range s[:len(s)-1] {
-		if to := s[i+1]; from.at.Before(start) && to.at.After(start) {
-			part := to.at.Sub(start).Seconds() / to.at.Sub(from.at).Seconds()
-			return last.bytes - to.bytes + part*(to.bytes-from.bytes), span.Seconds()
-		} else if !from.at.Before(start) {
+		if !from.at.Before(start) {
 			return last.bytes - from.bytes, last.at.Sub(from.at).Seconds()
+		}
+		if to := s[i+1]; to.at.After(start) { // the span starts between these two samples, so interpolate
+			partInSpan := to.at.Sub(start).Seconds() / to.at.Sub(from.at).Seconds()
+			return last.bytes - to.bytes + partInSpan*(to.bytes-from.bytes), span.Seconds()
 		}
 	}
 	return 0, 0

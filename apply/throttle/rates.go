@@ -89,7 +89,7 @@ func (r *Rates) Throttles(now time.Time, copies []*Copy) map[temporary.Key]int64
 				want, known := demands[key]
 				if !known {
 					want = r.demandOf(now, id)
-					want.standby = true
+					want.standby = true // until a copy turns up that the broker receives or leads
 				}
 				// A receiver fetches each new record once. A leader sends it to all followers, also those in sync.
 				if s.Rate == state.FollowerRate {
@@ -142,7 +142,7 @@ func (r *Rates) choose(now time.Time, demands map[temporary.Key]demand) map[temp
 		}
 		q := r.quota(key)
 		if want.standby && q.value > 0 {
-			continue
+			continue // nothing passes this throttle, so its present value is good enough
 		}
 		next[key] = q.next(now, want)
 		id, _ := key.Broker()
@@ -160,7 +160,8 @@ func (r *Rates) choose(now time.Time, demands map[temporary.Key]demand) map[temp
 	for key := range demands {
 		id, _ := key.Broker()
 		q := r.quotas[key]
-		if value, changes := next[key]; changes && r.brokers[id].writtenAt.Equal(now) {
+		isWriteDue := r.brokers[id].writtenAt.Equal(now) // set above, if any throttle of the broker must change
+		if value, hasNext := next[key]; hasNext && isWriteDue {
 			q.value, q.writtenAt = value, now
 		}
 		values[key] = int64(math.Round(q.value))
@@ -217,8 +218,11 @@ func (r *Rates) share(now time.Time, copies []*Copy) (flows []flow) {
 	for id, b := range r.brokers {
 		b.share = max(sent[id], received[id])
 		b.isBottleneck = b.share >= 0.9*b.rate
-		if !isStarting[id] { // otherwise a copy would lose its turn as soon as it is listed
-			b.waitsForPeer = b.share > 0 && b.share < b.rate/2 && b.isCalm()
+		// A broker can get a further copy because it waits for a peer (see SingleCopyRate). That copy raises its share
+		// while still pending. So keep waitsForPeer until the copy has started, or the copy would lose its turn again.
+		if !isStarting[id] {
+			isUnderused := b.share > 0 && b.share < b.rate/2
+			b.waitsForPeer = isUnderused && b.isCalm()
 		}
 	}
 	return flows
@@ -245,7 +249,8 @@ func (r *Rates) limitToSenders(now time.Time, demands map[temporary.Key]demand, 
 			}
 		}
 		want.backlog = min(want.backlog, max(running, r.floor()))
-		want.paused = want.paused || (share > 0 && running == 0)
+		allSendersPaused := share > 0 && running == 0
+		want.paused = want.paused || allSendersPaused
 		demands[key] = want
 	}
 }
@@ -294,11 +299,12 @@ func (r *Rates) achieved(now time.Time, id state.BrokerID) float64 {
 	if !known || now.Sub(b.copyingSince) < showsAfter {
 		return math.Inf(1)
 	}
-	lately, _ := r.throughput(id, showsAfter)
-	if !b.isRamping(now) {
-		lately = 0
+	var lately float64
+	if b.isRamping(now) { // the mean over the window lags behind a rising rate
+		lately, _ = r.throughput(id, showsAfter)
 	}
-	return max(margin*max(inWindow, lately), r.floor())
+	estimate := margin * max(inWindow, lately)
+	return max(estimate, r.floor())
 }
 
 // noteCopying notes that a broker takes part in a copy. A broker's first copy starts at the rate r.usual.
