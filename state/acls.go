@@ -222,8 +222,10 @@ func (a *Access) admins() []string {
 }
 
 // OwnPrincipals returns the principals that ballast may be running as when it changes ACLs. Normally these are the
-// principals in Reader. If no ACL makes one of them an admin, the brokers may map the name differently, or apply may
-// use other credentials. In that case the result also includes all admins.
+// principals in Reader.
+//
+// If none of those has the right to change ACLs, the guess may be wrong: the brokers may map the name differently, or
+// apply may use other credentials. The result then also includes every principal that has this right.
 func (a *Access) OwnPrincipals() []string {
 	if a == nil {
 		return nil

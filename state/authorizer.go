@@ -56,9 +56,15 @@ func (a ACL) Attempt() Attempt {
 // Matches reports whether the rule applies to an attempt on the rule's resource. An ALLOW rule also covers implied
 // operations, such as Describe for Read. A DENY rule does not.
 func (a ACL) Matches(try Attempt) bool {
-	return (a.Principal == try.Principal || a.Principal == AnyUser) &&
-		(a.Host == try.Host || a.Host == Wildcard || isInRange(try.Host, a.Host)) &&
-		(a.Operation == try.Operation || a.Operation == OpAll || a.Allows(try.Operation, a.Resource))
+	if a.Principal != try.Principal && a.Principal != AnyUser {
+		return false
+	}
+	matchesHost := a.Host == try.Host || a.Host == Wildcard || isInRange(try.Host, a.Host)
+	if !matchesHost {
+		return false
+	}
+	namesOperation := a.Operation == try.Operation || a.Operation == OpAll
+	return namesOperation || a.Allows(try.Operation, a.Resource)
 }
 
 // isInRange reports whether an address, or a whole range, is within a range such as "10.0.0.0/8". Kafka 4.4 accepts
@@ -109,16 +115,16 @@ func (acls ResourceACLs) Allow(principal string, op Operation) bool {
 	return slices.ContainsFunc(acls, func(acl ACL) bool { return acls.takesEffect(acl, principal, op) })
 }
 
-// Principals returns the principals that are allowed an operation by an ACL that names them. The result is sorted and
-// never nil.
+// Principals returns the principal of each ACL that allows an operation, unless another ACL denies it. The result is
+// sorted and never nil.
 func (acls ResourceACLs) Principals(op Operation) []string {
 	effective := lists.Filter(acls, func(acl ACL) bool { return acls.takesEffect(acl, acl.Principal, op) })
 	principals := lists.Map(effective, func(acl ACL) string { return acl.Principal })
 	return NotNil(lists.SortedUnique(principals))
 }
 
-// NamedPrincipals is like Principals, but ignores grants on the wildcard. Such a grant does not show that the principal
-// uses this resource.
+// NamedPrincipals is like Principals, but ignores grants on the resource name "*". Such a grant does not show that the
+// principal uses this resource.
 func (acls ResourceACLs) NamedPrincipals(op Operation) []string {
 	isDenialOrNamed := func(acl ACL) bool { return acl.Deny || acl.Name != Wildcard }
 	return ResourceACLs(lists.Filter(acls, isDenialOrNamed)).Principals(op)

@@ -51,7 +51,7 @@ func writeLines(w io.Writer, text []byte) error {
 	for i := 0; i < len(text); i++ {
 		out.WriteByte(text[i])
 		switch c := text[i]; {
-		case c == '\\':
+		case c == '\\': // Copy the escaped character too, so that \" does not end the string.
 			i++
 			out.WriteByte(text[i])
 		case c == '"':
@@ -59,13 +59,17 @@ func writeLines(w io.Writer, text []byte) error {
 		case inString: // Brackets and commas in a string are only text.
 		case c == '{' || c == '[':
 			depth++
-			if c == '[' && text[i+1] == '{' {
+			startsListOfObjects := c == '[' && text[i+1] == '{'
+			if startsListOfObjects {
 				out.WriteByte('\n')
 			}
 		case c == '}' || c == ']':
 			depth--
-		case c == ',' && text[i-1] == '}' && depth < partitionDepth:
-			out.WriteByte('\n')
+		case c == ',':
+			followsObject := text[i-1] == '}'
+			if followsObject && depth < partitionDepth {
+				out.WriteByte('\n')
+			}
 		}
 	}
 	out.WriteByte('\n')
@@ -140,7 +144,9 @@ func unmarshal(text []byte, options jsonv2.Options) (*Snapshot, error) {
 		return nil, err
 	}
 	s := doc.withoutTopics()
-	s.Topics = append(s.Topics, make([]Topic, len(doc.Topics))...)
+	if len(doc.Topics) > 0 {
+		s.Topics = make([]Topic, len(doc.Topics))
+	}
 	errs := make([]error, len(doc.Topics))
 	lists.InParallel(len(doc.Topics), func(i int) { s.Topics[i], errs[i] = unmarshalTopic(text, doc.Topics[i], options) })
 	if err := cmp.Or(errs...); err != nil {

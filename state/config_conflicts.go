@@ -139,7 +139,9 @@ func copyLagConflicts(configs ConfigLookup, lagKey, localKey, totalKey string) [
 	}
 	lag, lagKnown := configs.Number(lagKey)
 	limit, limitKnown := configs.Number(limitKey)
-	if !lagKnown || !limitKnown || limit <= unlimited || lag <= limit {
+	hasLimit := limitKnown && limit > unlimited
+	lagExceedsLimit := hasLimit && lagKnown && lag > limit
+	if !lagExceedsLimit {
 		return nil
 	}
 	return []ConfigConflict{{
@@ -155,7 +157,9 @@ func copyLagConflicts(configs ConfigLookup, lagKey, localKey, totalKey string) [
 func localRetentionConflicts(configs ConfigLookup, localKey, totalKey string) []ConfigConflict {
 	local, localKnown := configs.Number(localKey)
 	total, totalKnown := configs.Number(totalKey)
-	if !localKnown || !totalKnown || local == sameAsTotal || local == total {
+	areKnown := localKnown && totalKnown
+	areEqual := local == sameAsTotal || local == total
+	if !areKnown || areEqual {
 		return nil
 	}
 	values := fmt.Sprintf("%s is %d, and %s is %d.", localKey, local, totalKey, total)

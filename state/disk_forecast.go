@@ -73,6 +73,7 @@ func NewDiskForecast(live, planned *Snapshot, declared func(BrokerID) int64) *Di
 		}
 		f.brokers.Set(b.ID, d)
 	}
+	// Disk.Planned starts as the space in use. Subtract all live replicas from it, and then add all planned ones.
 	for tp, p := range live.Partitions {
 		f.subtractLive(p)
 		if !p.Size.Known {
@@ -131,7 +132,11 @@ func (f *DiskForecast) LogDir(id BrokerID, path string) *Disk {
 // It skips a replica in a failed log dir.
 func (f *DiskForecast) eachDisk(p *Partition, id BrokerID, path string, visit func(*Disk)) {
 	d := f.Broker(id)
-	if d == nil || (d.broker.Alive && slices.Contains(p.Offline, id)) {
+	if d == nil {
+		return
+	}
+	isInFailedLogDir := d.broker.Alive && slices.Contains(p.Offline, id)
+	if isInFailedLogDir {
 		return
 	}
 	visit(d)
@@ -189,7 +194,8 @@ func (f *DiskForecast) addPlanned(in *Inheritance, live, planned *Topic) {
 			finalDir := cmp.Or(p.Future[id].Path, p.LogDirs.On(id))
 			f.eachDisk(p, id, finalDir, func(d *Disk) {
 				d.Planned += p.Size.Bytes
-				if partitions != nil && partitions[i] != (growth{}) {
+				changesSize := partitions != nil && partitions[i] != (growth{})
+				if changesSize {
 					isLeaving := slices.Contains(p.Removing, id)
 					d.addGrowth(topicOnDisk{name: planned.Name, isChanged: isChanged}, &partitions[i], isLeaving)
 				}
@@ -202,7 +208,7 @@ func (f *DiskForecast) addPlanned(in *Inheritance, live, planned *Topic) {
 // take at most a day.
 func (d *Disk) addGrowth(topic topicOnDisk, g *growth, isLeaving bool) {
 	if isLeaving {
-		g = new(*g)
+		g = new(*g) // The partition's other replicas share g, so change a copy.
 		g.trend.bytes = g.trend.after(Day)
 	}
 	if len(d.topics) == 0 || d.topics[len(d.topics)-1].name != topic.name {
@@ -212,10 +218,11 @@ func (d *Disk) addGrowth(topic topicOnDisk, g *growth, isLeaving bool) {
 	last.replicas = append(last.replicas, g)
 }
 
-// growthAfter returns the change in bytes after the given time. It includes only the ramps for which counts is true.
+// growthAfter returns the change in bytes after the given time. A ramp is the growth of one replica, and the function
+// counts selects the ramps to include.
 //
-// Among the logs at their retention limit, only the topic that grows most is included. The partitions of a topic fill
-// their segments at about the same time, but different topics do not.
+// A log at its retention limit grows in cycles: it gains a segment, and then Kafka deletes one. The partitions of one
+// topic peak at about the same time, but different topics do not. So only the topic with the largest cycle counts.
 func (d *Disk) growthAfter(elapsed time.Duration, counts func(ramp) bool) int64 {
 	var lasting, largestCycle float64
 	for i := range d.topics {
@@ -251,11 +258,13 @@ func (d *Disk) WrittenIn(period time.Duration) int64 {
 	if d == nil {
 		return 0
 	}
-	return d.growthAfter(period, func(r ramp) bool { return r.rate > 0 })
+	hasWriteRate := func(r ramp) bool { return r.rate > 0 }
+	return d.growthAfter(period, hasWriteRate)
 }
 
-// WithBriefRatesFor returns a copy of the forecast in which write rates that cover less than an hour last only for the
-// given time. Some minutes of traffic can be a test or a backfill. It returns nil for a nil Disk.
+// WithBriefRatesFor returns a copy of the forecast in which brief write rates last only for the given time. A rate is
+// brief if it was measured for less than an hour, so it may come from a test or a backfill. The result is nil for a
+// nil Disk.
 func (d *Disk) WithBriefRatesFor(limit time.Duration) *Disk {
 	if d == nil {
 		return nil
@@ -279,7 +288,10 @@ func (d *Disk) WithBriefRatesFor(limit time.Duration) *Disk {
 }
 
 // Lacking returns the bytes of growth within ForecastPeriod for which the disk has no space, or 0.
-func (d *Disk) Lacking() int64 { return max(0, d.UsedAt(ForecastPeriod)-max(d.Capacity, d.Planned)) }
+func (d *Disk) Lacking() int64 {
+	limit := max(d.Capacity, d.Planned) // If the planned replicas alone do not fit, that excess is not growth.
+	return max(0, d.UsedAt(ForecastPeriod)-limit)
+}
 
 // FullIn returns the time until growth fills the disk, to the second. It returns false if that does not happen
 // within ForecastPeriod, or if the Disk is nil. Partitions without a rate are not expected to grow.
@@ -294,7 +306,8 @@ func (d *Disk) FullIn() (time.Duration, bool) {
 // Growing returns the topics that grow on the disk during a period, largest growth first.
 func (d *Disk) Growing(period time.Duration) (topics []TopicGrowth) {
 	for _, t := range d.topics {
-		sum, bytes := TopicGrowth{Topic: t.name, Changed: t.isChanged}, 0.0
+		sum := TopicGrowth{Topic: t.name, Changed: t.isChanged}
+		bytes := 0.0
 		for _, g := range t.replicas {
 			r, basis := g.at(period)
 			bytes += r.after(period)
@@ -313,7 +326,9 @@ func (d *Disk) Growing(period time.Duration) (topics []TopicGrowth) {
 
 // Percent returns a number of bytes as a percentage of the capacity, rounded to a tenth.
 func (d *Disk) Percent(bytes int64) *float64 {
-	return new(math.Round(float64(max(0, bytes))/float64(d.Capacity)*1000) / 10)
+	fraction := float64(max(0, bytes)) / float64(d.Capacity)
+	tenthsOfPercent := math.Round(fraction * 1000)
+	return new(tenthsOfPercent / 10)
 }
 
 // UsedPercent returns how full the disk was when the cluster was read. It is nil for a nil Disk.

@@ -44,7 +44,8 @@ func (s *Snapshot) hasEnoughRates() bool {
 			unmeasured++
 		}
 	}
-	return slices.ContainsFunc(s.Topics, Topic.HasRates) && unmeasured*100 <= all*MaxUnmeasuredPercent
+	fewAreUnmeasured := unmeasured*100 <= all*MaxUnmeasuredPercent
+	return fewAreUnmeasured && slices.ContainsFunc(s.Topics, Topic.HasRates)
 }
 
 // Failover returns the worst failures of the cluster. It takes the brokers and the rates from s, and the placement of
@@ -63,10 +64,12 @@ func (s *Snapshot) Failover(layout *Snapshot, siteOf func(rack string) string) *
 		out.Broker = higher(out.Broker, t.peakWithout([]BrokerID{b.ID}))
 	}
 	if peak, rack := t.worstGroup(func(b *Broker) string { return b.Rack }); peak != nil {
-		out.Rack, peak.FailedRack = peak, rack
+		peak.FailedRack = rack
+		out.Rack = peak
 	}
 	if peak, site := t.worstGroup(func(b *Broker) string { return siteOf(b.Rack) }); peak != nil {
-		out.Site, peak.FailedSite = peak, site
+		peak.FailedSite = site
+		out.Site = peak
 	}
 	return out
 }
@@ -100,6 +103,9 @@ func (t *traffic) worstGroup(nameOf func(*Broker) string) (worst *Peak, failed s
 // and NoLeader if fewer than two brokers are alive.
 func (s *Snapshot) MostLeaders(layout *Snapshot) (most int, failed BrokerID) {
 	live := newLiveBrokers(s)
+	if len(live.brokers) < 2 {
+		return 0, NoLeader
+	}
 	leads := make([]int, len(live.brokers))
 	// For each broker, successors lists who takes over each partition that the broker leads.
 	successors := make([][]int32, len(live.brokers))
@@ -110,18 +116,18 @@ func (s *Snapshot) MostLeaders(layout *Snapshot) (most int, failed BrokerID) {
 			successors[leader] = append(successors[leader], p.replicas[1])
 		}
 	}
-	most, failed = -1, NoLeader
+	failed = live.brokers[0].ID
 	for at, b := range live.brokers {
 		after := slices.Clone(leads)
 		for _, successor := range successors[at] {
 			after[successor]++
 		}
-		after[at] = -1 // The failed broker cannot be the busiest.
+		after[at] = 0 // The failed broker leads nothing.
 		if slices.Max(after) > most {
 			most, failed = slices.Max(after), b.ID
 		}
 	}
-	return max(0, most), failed
+	return most, failed
 }
 
 func higher(a, b *Peak) *Peak {
@@ -165,6 +171,12 @@ func newLiveBrokers(s *Snapshot) *liveBrokers {
 	return live
 }
 
+// indexOf returns the index of a broker in live.brokers, or false if the broker is not alive.
+func (live *liveBrokers) indexOf(id BrokerID) (at int32, isAlive bool) {
+	number := live.numberOf.Get(id)
+	return number - 1, number > 0
+}
+
 // partitionTraffic is the traffic of one partition, with the brokers that can serve it.
 type partitionTraffic struct {
 	// write and read are in bytes per second.
@@ -180,7 +192,7 @@ type partitionTraffic struct {
 // values share one slice of replicas, so a caller must clone it to keep it.
 func (live *liveBrokers) partitions(measured, layout *Snapshot) iter.Seq[partitionTraffic] {
 	return func(yield func(partitionTraffic) bool) {
-		var s partitionTraffic
+		var pt partitionTraffic
 		unmeasured := &Partition{}
 		for _, topic := range layout.Topics {
 			existing := cmp.Or(measured.Topic(topic.Name), &Topic{}).Partitions
@@ -189,13 +201,14 @@ func (live *liveBrokers) partitions(measured, layout *Snapshot) iter.Seq[partiti
 				if i < len(existing) {
 					was = &existing[i]
 				}
-				s = partitionTraffic{
+				pt = partitionTraffic{
 					write:    was.WriteRate.BytesPerSecond,
 					read:     was.ReadRate.BytesPerSecond,
-					replicas: s.replicas[:0],
+					replicas: pt.replicas[:0],
 				}
-				live.addReplicas(&s, was, p)
-				if p.Leader != NoLeader && s.electable > 0 && !yield(s) {
+				live.addReplicas(&pt, was, p)
+				hasLeader := p.Leader != NoLeader && pt.electable > 0
+				if hasLeader && !yield(pt) {
 					return
 				}
 			}
@@ -203,26 +216,30 @@ func (live *liveBrokers) partitions(measured, layout *Snapshot) iter.Seq[partiti
 	}
 }
 
-// addReplicas fills s.replicas with the replicas that p has after any move in flight. The argument
+// addReplicas fills pt.replicas with the replicas that p has after any move in flight. The argument
 // was is the same partition at the time of the measurement. A follower that was lagging at that
 // time counts as still lagging, so that a plan gets no credit for its catching up.
-func (live *liveBrokers) addReplicas(s *partitionTraffic, was, p *Partition) {
+func (live *liveBrokers) addReplicas(pt *partitionTraffic, was, p *Partition) {
 	for _, id := range p.Target() {
-		at := live.numberOf.Get(id) - 1
-		if at < 0 {
+		at, isAlive := live.indexOf(id)
+		if !isAlive {
 			continue
 		}
 		b := live.brokers[at]
-		switch state := b.ReplicaState(p); {
+		state := b.ReplicaState(p)
+		measuredState := state
+		if was != p {
+			measuredState = b.ReplicaState(was)
+		}
+		switch {
 		case state.CanLead() && id == p.Leader:
-			s.replicas = slices.Insert(s.replicas, 0, at)
-			s.electable++
-		// If was is p, the layout is the measured one, in which this replica does not lag.
-		case state.CanLead() && (was == p || b.ReplicaState(was) != Lagging):
-			s.replicas = slices.Insert(s.replicas, s.electable, at)
-			s.electable++
+			pt.replicas = slices.Insert(pt.replicas, 0, at)
+			pt.electable++
+		case state.CanLead() && measuredState != Lagging:
+			pt.replicas = slices.Insert(pt.replicas, pt.electable, at)
+			pt.electable++
 		case state.Online():
-			s.replicas = append(s.replicas, at)
+			pt.replicas = append(pt.replicas, at)
 		}
 	}
 }
@@ -243,11 +260,12 @@ func newTraffic(measured, layout *Snapshot) *traffic {
 		sends:        make([]int64, len(live.brokers)),
 		partitionsOn: make([][]*partitionTraffic, len(live.brokers)),
 	}
-	for s := range live.partitions(measured, layout) {
-		s.replicas = slices.Clone(s.replicas)
-		t.sends[s.replicas[0]] += s.rate(len(s.replicas))
-		for _, at := range s.replicas {
-			t.partitionsOn[at] = append(t.partitionsOn[at], &s)
+	for pt := range live.partitions(measured, layout) {
+		pt.replicas = slices.Clone(pt.replicas)
+		leader := pt.replicas[0]
+		t.sends[leader] += pt.rate(len(pt.replicas))
+		for _, at := range pt.replicas {
+			t.partitionsOn[at] = append(t.partitionsOn[at], &pt)
 		}
 	}
 	return t
@@ -255,7 +273,7 @@ func newTraffic(measured, layout *Snapshot) *traffic {
 
 // rate returns the bytes per second that the leader sends if the given number of replicas is
 // online: the reads to consumers, and the writes to each follower.
-func (s *partitionTraffic) rate(replicas int) int64 { return s.read + s.write*int64(replicas-1) }
+func (pt *partitionTraffic) rate(replicas int) int64 { return pt.read + pt.write*int64(replicas-1) }
 
 // sendsWithout returns the bytes per second that each broker sends after the given brokers have
 // failed. Kafka elects the first replica of a partition that is alive and in sync.
@@ -263,17 +281,17 @@ func (t *traffic) sendsWithout(failed []BrokerID) []int64 {
 	sends := slices.Clone(t.sends)
 	down := make([]bool, len(t.brokers))
 	for _, id := range failed {
-		at := t.numberOf.Get(id) - 1
-		if at < 0 || down[at] {
+		at, isAlive := t.indexOf(id)
+		if !isAlive || down[at] {
 			continue
 		}
 		// Take the broker's partitions out of the sums, and add them again as they are without that broker.
-		for _, s := range t.partitionsOn[at] {
-			s.addTo(sends, down, -1)
+		for _, pt := range t.partitionsOn[at] {
+			pt.addTo(sends, down, -1)
 		}
 		down[at] = true
-		for _, s := range t.partitionsOn[at] {
-			s.addTo(sends, down, 1)
+		for _, pt := range t.partitionsOn[at] {
+			pt.addTo(sends, down, 1)
 		}
 	}
 	return sends
@@ -281,19 +299,19 @@ func (t *traffic) sendsWithout(failed []BrokerID) []int64 {
 
 // addTo finds the broker that leads the partition while the marked brokers are down, and adds the partition's rate to
 // that broker's entry in sends. With a sign of -1, it subtracts the rate instead.
-func (s *partitionTraffic) addTo(sends []int64, down []bool, sign int64) {
+func (pt *partitionTraffic) addTo(sends []int64, down []bool, sign int64) {
 	leader, online := int32(-1), 0
-	for i, at := range s.replicas {
+	for i, at := range pt.replicas {
 		if down[at] {
 			continue
 		}
 		online++
-		if online == 1 && i < s.electable { // The first replica that is up leads, if Kafka can elect it.
+		if online == 1 && i < pt.electable { // The first replica that is up leads, if Kafka can elect it.
 			leader = at
 		}
 	}
 	if leader >= 0 {
-		sends[leader] += sign * s.rate(online)
+		sends[leader] += sign * pt.rate(online)
 	}
 }
 

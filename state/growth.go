@@ -16,7 +16,7 @@ const (
 	ForecastPeriod = 365 * Day
 	// surgePeriod is how long a forecast assumes that a sudden rise of the write rate lasts.
 	surgePeriod = 6 * time.Hour
-	// briefPeriod is the time that a write rate must cover to say something about the coming months.
+	// briefPeriod is how long a write rate must have been measured to say something about the coming months.
 	briefPeriod = time.Hour
 )
 
@@ -50,9 +50,10 @@ func (r ramp) after(d time.Duration) float64 {
 
 // growth is how each replica of a partition changes in size.
 type growth struct {
+	// trend is the lasting change, and basis is the evidence for it.
 	trend ramp
 	basis Basis
-	// surge is the growth at Partition.CurrentWriteRate, or zero if that rate is at most twice the mean.
+	// surge is the growth at Partition.CurrentWriteRate, or zero if that rate is at most twice the mean rate.
 	surge ramp
 	// isCyclic means that the log is at its retention limit. It grows only until Kafka deletes its oldest segment.
 	isCyclic bool
@@ -97,7 +98,7 @@ func growthOfTopic(in *Inheritance, live, planned *Topic) (partitions []growth, 
 		case exists && live.Partitions[i].hasMeanRate(): // A compacted or purged log has no trend, but it can surge.
 			partitions[i].addSurge(&live.Partitions[i], now)
 		case followsRetention: // The partition is new.
-			partitions[i] = growthOfNew(&live.Partitions[0], was, now)
+			partitions[i] = growthOfAdded(&live.Partitions[0], was, now)
 		}
 	}
 	return partitions, isChanged
@@ -147,45 +148,55 @@ func growthOf(p *Partition, was, now Retention) growth {
 		g.trend.bytes = g.trend.after(ForecastPeriod)
 		return g
 	}
-	// A low rate can come from a quiet hour. So a partition is expected to shrink only as far as a lower limit
-	// forces it.
+	// The trend is down. But a low rate can come from a quiet hour. So a partition is expected to shrink only as far
+	// as its retention forces it.
 	kept := min(size, now.peak())
-	if now.Local.Seconds < was.Local.Seconds && !math.IsInf(was.Local.Seconds, 1) {
+	hadTimeLimit := !math.IsInf(was.Local.Seconds, 1)
+	if hadTimeLimit && now.Local.Seconds < was.Local.Seconds {
 		kept = min(kept, size*now.Local.Seconds/was.Local.Seconds)
 	}
-	return growth{trend: ramp{bytes: max(g.trend.bytes, kept-size)}}
+	forcedChange := kept - size
+	smallerLoss := max(g.trend.bytes, forcedChange) // Both are negative, or 0.
+	return growth{trend: ramp{bytes: smallerLoss}}
 }
 
 // guessedGrowth forecasts a partition without a steady write rate. It assumes that the partition has reached the size
-// that the old limit allows. If the retention time is raised and the measured rate implies a larger log, guessedGrowth
-// uses that rate anyway. A short log does not prove that an application purges it.
+// that the old limit allows, so only a change of the limit changes its size.
 func guessedGrowth(p *Partition, was Limit, now Retention) growth {
 	size, rate := float64(p.Size.Bytes), float64(p.WriteRate.BytesPerSecond)
-	room := now.peak() - size
-	switch {
-	case was == now.Local || size == 0:
+	if was == now.Local || size == 0 {
 		return growth{}
-	// The log is at its size limit, and that limit rises. It fills the new room at an unknown speed.
-	case was.IsReachedBy(p.Size) && now.Local.Bytes > was.Bytes && !math.IsInf(room, 1):
-		return growth{trend: ramp{bytes: room}, basis: SizesOnly}
-	// The retention time rises, and the measured rate is higher than the size of the log implies.
-	case now.Local.Seconds > was.Seconds && rate*was.Seconds > size:
-		return growth{trend: ramp{bytes: min(rate*(now.Local.Seconds-was.Seconds), room), rate: rate}, basis: UnsteadyRates}
-	// The log holds the writes of the old retention time, which gives its rate.
-	case was.Seconds > 0 && !math.IsInf(was.Seconds, 1):
-		rate = size / was.Seconds
-		return growth{trend: ramp{bytes: min(rate*(now.Local.Seconds-was.Seconds), room), rate: rate}, basis: SizesOnly}
 	}
-	return growth{trend: ramp{bytes: min(0, room)}}
+	room := now.peak() - size // It is negative if the log exceeds the new size limit, and +Inf without such a limit.
+	addedSeconds := now.Local.Seconds - was.Seconds
+	sizeLimitRises := now.Local.Bytes > was.Bytes && !math.IsInf(room, 1)
+	timeLimitRises := now.Local.Seconds > was.Seconds
+	hadTimeLimit := was.Seconds > 0 && !math.IsInf(was.Seconds, 1)
+	rateImpliesLargerLog := rate*was.Seconds > size
+	switch {
+	case sizeLimitRises && was.IsReachedBy(p.Size):
+		// The log fills the new room at an unknown speed.
+		return growth{trend: ramp{bytes: room}, basis: SizesOnly}
+	case timeLimitRises && rateImpliesLargerLog:
+		// The log may be small because an application purges it. That is not certain, so use the measured rate anyway.
+		return growth{trend: ramp{bytes: min(rate*addedSeconds, room), rate: rate}, basis: UnsteadyRates}
+	case hadTimeLimit:
+		impliedRate := size / was.Seconds // The log holds the writes of the old retention time.
+		return growth{trend: ramp{bytes: min(impliedRate*addedSeconds, room), rate: impliedRate}, basis: SizesOnly}
+	}
+	return growth{trend: ramp{bytes: min(0, room)}} // The log shrinks to the new size limit, or stays as it is.
 }
 
 // addSurge adds the growth at the partition's current write rate, unless that rate is near its mean.
 func (g *growth) addSurge(p *Partition, r Retention) {
 	rate := float64(p.CurrentWriteRate.BytesPerSecond)
 	isOrdinary := p.hasMeanRate() && rate <= 2*float64(p.WriteRate.BytesPerSecond)
+	if !p.Size.Known || isOrdinary {
+		return
+	}
 	size := float64(p.Size.Bytes)
-	if p.Size.Known && !isOrdinary && r.peakAt(rate) > size {
-		g.surge = ramp{bytes: min(r.peakAt(rate)-size, rate*surgePeriod.Seconds()), rate: rate}
+	if room := r.peakAt(rate) - size; room > 0 {
+		g.surge = ramp{bytes: min(room, rate*surgePeriod.Seconds()), rate: rate}
 		g.isCyclic = size >= 0.9*r.Local.BytesAt(rate)
 	}
 }
@@ -198,30 +209,30 @@ func (p *Partition) hasMeanRate() bool { return p.WriteRate.Known && p.TrafficPe
 // deletes old records of the partition. The rate can then be a burst, or the application purges the log long
 // before its retention ends.
 func (p *Partition) hasSteadyRate(r Retention) bool {
-	coversDay := p.TrafficPeriod >= Day && !p.WriteRate.Approximate
-	startMoves := p.Offsets != nil && p.Offsets.Earliest > 0
 	if !p.WriteRate.Known {
 		return false
 	}
-	// If the log is at its size limit, that explains why its start moves.
-	if coversDay || !startMoves || r.Local.IsReachedBy(p.Size) {
+	coversDay := p.TrafficPeriod >= Day && !p.WriteRate.Approximate
+	hasDeletedRecords := p.Offsets != nil && p.Offsets.Earliest > 0
+	mayBePurged := hasDeletedRecords && !r.Local.IsReachedBy(p.Size) // A size limit would explain the deletions.
+	if coversDay || !mayBePurged {
 		return true
 	}
-	// covered is how many seconds of writes the log holds at this rate.
-	covered := float64(p.Size.Bytes) / float64(max(1, p.WriteRate.BytesPerSecond))
-	if p.TrafficPeriod > 0 {
-		covered = min(covered, p.TrafficPeriod.Seconds())
-	}
-	return covered > min(r.Local.Seconds/2, Day.Seconds())
+	// Both the log and the measurement must then cover half of the retention time, or a day.
+	neededSeconds := min(r.Local.Seconds/2, Day.Seconds())
+	secondsInLog := float64(p.Size.Bytes) / float64(max(1, p.WriteRate.BytesPerSecond))
+	isMeasuredBriefly := p.TrafficPeriod > 0 && p.TrafficPeriod.Seconds() <= neededSeconds
+	return secondsInLog > neededSeconds && !isMeasuredBriefly
 }
 
-// growthOfNew forecasts a partition that is added to an existing topic. The new partition takes over writes from the
+// growthOfAdded forecasts a partition that is added to a live topic. The new partition takes over writes from the
 // existing ones. So the topic as a whole grows only if the existing partitions are at their size limit. sibling is one
 // of the existing partitions.
-func growthOfNew(sibling *Partition, was, now Retention) growth {
+func growthOfAdded(sibling *Partition, was, now Retention) growth {
 	rate := float64(sibling.WriteRate.BytesPerSecond)
+	hasSizeLimit := !math.IsInf(now.peak(), 1)
 	switch {
-	case !was.Local.IsReachedBy(sibling.Size) || math.IsInf(now.peak(), 1):
+	case !hasSizeLimit || !was.Local.IsReachedBy(sibling.Size):
 		return growth{}
 	case !sibling.WriteRate.Known:
 		return growth{trend: ramp{bytes: now.peak()}, basis: SizesOnly}

@@ -91,7 +91,7 @@ func TestANewPartitionAddsBytesOnlyBesideFullOnes(t *testing.T) {
 		"unlimited": {unmeasured, 1000, noLimit, growth{}},
 	} {
 		sibling := &Partition{Size: KnownSize(900), WriteRate: test.rate}
-		if got := growthOfNew(sibling, keeping(100, test.was), keeping(100, test.now)); got != test.want {
+		if got := growthOfAdded(sibling, keeping(100, test.was), keeping(100, test.now)); got != test.want {
 			t.Errorf("%s: got %+v, want %+v", name, got, test.want)
 		}
 	}

@@ -122,6 +122,7 @@ func (in *Inheritance) findBrokerValues(key string) (values []ConfigValue) {
 	return values
 }
 
+// allHave reports whether all values are known, and equal to the given one. An unknown value has no Source.
 func allHave(values []ConfigValue, value string) bool {
 	return lists.All(values, func(v ConfigValue) bool { return v.Value == value && v.Source != "" })
 }
@@ -144,7 +145,11 @@ func (b *Broker) TopicDefault(key string) ConfigValue {
 	for _, other := range retentionUnits {
 		v := b.Config[other.key]
 		if n, err := strconv.ParseInt(v.Value, 10, 32); err == nil {
-			v.Value = strconv.FormatInt(max(unlimited, n*other.unit.Milliseconds()), 10)
+			milliseconds := n * other.unit.Milliseconds()
+			if milliseconds < 0 {
+				milliseconds = unlimited
+			}
+			v.Value = strconv.FormatInt(milliseconds, 10)
 			return v
 		}
 	}

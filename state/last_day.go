@@ -64,7 +64,7 @@ func (s *Snapshot) RecentQueries(day FirstRecords) []OffsetQuery {
 	return s.queriesWhere(func(t *Topic, p *Partition, q *OffsetQuery) bool {
 		log := s.dayLog(t, p, day)
 		q.Since = s.TakenAt.Add(-log.age / 4)
-		q.Newest = log.shows == noneOfDay && t.Compacted() && log.Earliest < log.Latest
+		q.Newest = log.shows == noneOfDay && t.Compacted() && log.hasRecords()
 		return log.shows == partOfDay || q.Newest
 	})
 }
@@ -72,9 +72,9 @@ func (s *Snapshot) RecentQueries(day FirstRecords) []OffsetQuery {
 // DaySampleQueries returns the queries for the partitions whose rates need a sample. Either their logs' timestamps and
 // sizes are not enough, or one of their brokers is low on disk space.
 func (s *Snapshot) DaySampleQueries(day FirstRecords) []OffsetQuery {
-	tight := s.BrokersLowOnSpace()
+	lowOnSpace := s.BrokersLowOnSpace()
 	return s.queriesWhere(func(t *Topic, p *Partition, _ *OffsetQuery) bool {
-		return p.isOnAny(tight) || s.dayLog(t, p, day).needsSample()
+		return p.isOnAny(lowOnSpace) || s.dayLog(t, p, day).needsSample()
 	})
 }
 
@@ -85,7 +85,7 @@ func (s *Snapshot) DaySampleQueries(day FirstRecords) []OffsetQuery {
 // written.
 func (s *Snapshot) MeasureLastDay(day, recent FirstRecords, samples *Samples) {
 	s.TrafficPeriod = Day
-	tight := s.BrokersLowOnSpace()
+	lowOnSpace := s.BrokersLowOnSpace()
 	for i := range s.Topics {
 		t := &s.Topics[i]
 		for j := range t.Partitions {
@@ -93,15 +93,15 @@ func (s *Snapshot) MeasureLastDay(day, recent FirstRecords, samples *Samples) {
 			tp := TopicPartition{Topic: t.Name, Partition: p.ID}
 			log := s.dayLog(t, p, day)
 			log.sample, log.growth = samples.of(tp)
-			next, isAnswered := recent[tp]
-			log.recent = next
+			recentRecord, isAnswered := recent[tp]
+			log.recent = recentRecord
 			var w writes
 			needsRecent := log.shows == partOfDay
 			if isAnswered || !needsRecent {
 				w = log.writes()
 			}
 			p.setRates(w)
-			if p.isOnAny(tight) {
+			if p.isOnAny(lowOnSpace) {
 				current := log.sampledWrites()
 				p.CurrentWriteRate = rateOf(current.records, current.recordSize, current.period)
 			}
@@ -170,6 +170,8 @@ func (s *Snapshot) dayLog(t *Topic, p *Partition, day FirstRecords) dayLog {
 	return l
 }
 
+func (l dayLog) hasRecords() bool { return l.Earliest < l.Latest }
+
 func (l dayLog) needsSample() bool {
 	if l.shows == partOfDay {
 		return l.hasRemovedRecords() || l.age < time.Minute
@@ -211,7 +213,7 @@ func (l dayLog) writes() writes {
 	isWritten := l.sample.records() > 0
 	switch l.shows {
 	case wholeDay:
-		return writes{records: l.Latest - min(l.first.Offset, l.Latest), recordSize: l.meanRecordSize(), period: Day}
+		return writes{records: max(0, l.Latest-l.first.Offset), recordSize: l.meanRecordSize(), period: Day}
 	case partOfDay:
 		return l.partialWrites()
 	case notLookedUp:
@@ -246,15 +248,16 @@ func (l dayLog) partialWrites() writes {
 	if l.hasRemovedRecords() {
 		w.recordSize = l.growth.recordSize(l.LogReading)
 	}
-	isTrimmedAndIdle := l.hasRemovedRecords() && !l.topic.Compacted() && !isWritten
+	isPurgedAndIdle := !l.topic.Compacted() && l.isPurged() && !isWritten
+	burstHasEnded := l.recent.At.IsZero() && !isWritten
 	switch {
 	case l.needsSample() && !l.sample.isTaken():
 		return writes{}
-	case l.recent.At.IsZero() && !isWritten:
-		w.period = Day // A burst that has ended must not count as if it went on all day.
+	case burstHasEnded:
+		w.period = Day // The burst must not count as if it went on all day.
 	case l.age < time.Minute && isWritten:
 		return l.sampledWrites()
-	case l.age < time.Minute || (l.age < time.Hour && isTrimmedAndIdle):
+	case l.age < time.Minute, l.age < time.Hour && isPurgedAndIdle:
 		w.period = Day // The log covers too little time to show a steady rate.
 	}
 	return w
@@ -265,27 +268,28 @@ func (l dayLog) partialWrites() writes {
 func (l dayLog) idleWrites() writes {
 	retention := l.topic.shownRetention().Local.Seconds
 	switch {
-	case l.Earliest < l.Latest && l.topic.Compacted():
+	case l.hasRecords() && l.topic.Compacted():
 		return l.compactedWrites()
-	case l.Earliest < l.Latest:
+	case l.hasRecords():
 		return writes{period: Day}
 	case l.Size.Bytes > 0: // Its last records were just purged, so it may not be idle.
 		return l.sampledWrites()
-	case retention < Day.Seconds():
+	case retention < Day.Seconds(): // Earlier writes of the day would have expired without a trace.
 		return writes{period: max(time.Second, seconds(retention)), approximate: true}
 	}
 	return writes{period: Day}
 }
 
-// compactedWrites returns the writes of a compacted log in which a lookup has found no record of the last day. If the
-// newest record is from the last day after all, the whole log counts as that day's writes. The log is certainly idle
-// only if the newest record is older and is at the end of the log. One transaction marker can follow that record.
+// compactedWrites returns the writes of a compacted log in which a lookup has found no record of the last day. Such a
+// lookup can be wrong, so the log's newest record decides. See Snapshot.RecentQueries.
 func (l dayLog) compactedWrites() writes {
-	if l.At.Sub(l.recent.At) < Day {
+	newest := l.recent
+	if l.At.Sub(newest.At) < Day { // The lookup was wrong. Count the whole log as the day's writes.
 		return writes{records: l.Latest - l.Earliest, recordSize: l.meanRecordSize(), period: Day, approximate: true}
 	}
+	// The log is certainly idle only if nothing but a transaction marker follows the newest record.
 	const recordAndMarker = 2
-	isCertainlyIdle := !l.recent.At.IsZero() && l.recent.Offset >= l.Latest-recordAndMarker
+	isCertainlyIdle := !newest.At.IsZero() && newest.Offset >= l.Latest-recordAndMarker
 	return writes{period: Day, approximate: !isCertainlyIdle}
 }
 
@@ -296,18 +300,33 @@ func (l dayLog) compactedWrites() writes {
 // Local retention waits for the upload, and runs only every few minutes. So localWrites also returns false if the log
 // has a backlog of uploads, or is far larger than its sampled rate implies.
 func (l dayLog) localWrites() (writes, bool) {
-	const minSegments, maxWaitingSegments, maxSampleRatio = 10, 3, 30
+	const (
+		minSegments        = 10
+		maxWaitingSegments = 3
+		maxSampleRatio     = 30
+	)
 	retention := l.topic.shownRetention().Local.Seconds
-	segment := l.topic.shownRetention().Segment.Bytes
 	hasUsableRetention := retention >= 1 && retention <= maxTrafficPeriod.Seconds()
-	isAtLimit := l.topic.Tiered() && l.Earliest > 0 && hasUsableRetention && !l.isAtByteLimit()
-	hasBacklog := l.uploaded != nil && float64(l.Size.Bytes-l.BytesBefore(*l.uploaded)) > maxWaitingSegments*segment
+	isAtTimeLimit := hasUsableRetention && l.Earliest > 0 && !l.isAtByteLimit()
+	if !l.topic.Tiered() || !isAtTimeLimit {
+		return writes{}, false
+	}
+
+	segmentBytes := l.topic.shownRetention().Segment.Bytes
+	var waitingBytes int64
+	if l.uploaded != nil {
+		waitingBytes = l.Size.Bytes - l.BytesBefore(*l.uploaded)
+	}
+	hasBacklog := float64(waitingBytes) > maxWaitingSegments*segmentBytes
+	hasFewSegments := float64(l.Size.Bytes) < minSegments*segmentBytes
+	if hasBacklog || hasFewSegments {
+		return writes{}, false
+	}
+
 	sample := l.sampledWrites()
 	records := l.Latest - l.Earliest
-	mostPlausible := maxSampleRatio * retention * float64(sample.records) / sample.period.Seconds()
-	isTooLarge := sample.records > 0 && float64(records) > mostPlausible
-	hasFewSegments := float64(l.Size.Bytes) < minSegments*segment
-	if !isAtLimit || hasBacklog || isTooLarge || hasFewSegments {
+	maxPlausibleRecords := maxSampleRatio * retention * float64(sample.records) / sample.period.Seconds()
+	if sample.records > 0 && float64(records) > maxPlausibleRecords {
 		return writes{}, false
 	}
 	return writes{records: records, recordSize: l.meanRecordSize(), period: seconds(retention), approximate: true}, true
@@ -329,7 +348,9 @@ func seconds(n float64) time.Duration { return time.Duration(n * float64(time.Se
 
 // setRates sets the rates of a partition from its writes and its consumer groups.
 func (p *Partition) setRates(w writes) {
-	p.WriteRate, p.ReadRate, p.TrafficPeriod = rateOf(w.records, w.recordSize, w.period), Rate{}, 0
+	p.WriteRate = rateOf(w.records, w.recordSize, w.period)
+	p.ReadRate = Rate{}
+	p.TrafficPeriod = 0
 	if !p.WriteRate.Known {
 		return
 	}

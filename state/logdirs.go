@@ -26,7 +26,7 @@ type LogDir struct {
 // AcceptsReplicas reports whether the log dir is neither offline nor cordoned.
 func (d LogDir) AcceptsReplicas() bool { return !d.Offline && !d.Cordoned }
 
-// AllCordoned reports whether there are log dirs that work, and all of them are cordoned.
+// AllCordoned reports whether at least one log dir is cordoned, and all others are cordoned or offline.
 func AllCordoned(dirs []LogDir) bool {
 	someCordoned := slices.ContainsFunc(dirs, func(d LogDir) bool { return d.Cordoned })
 	return someCordoned && !slices.ContainsFunc(dirs, LogDir.AcceptsReplicas)
@@ -132,7 +132,8 @@ func (p *Partition) AddReplica(r ReplicaSize, logDirs int) {
 	}
 	isAdded := slices.Contains(p.Adding, r.Broker)
 	lags := !isAdded && !slices.Contains(p.ISR, r.Broker)
-	if lags || (isAdded && r.Bytes > 0) {
+	hasBegunCopy := isAdded && r.Bytes > 0 // For an added replica, a missing entry already means 0 bytes.
+	if lags || hasBegunCopy {
 		if p.Copied == nil {
 			p.Copied = map[BrokerID]int64{}
 		}

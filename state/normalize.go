@@ -99,7 +99,8 @@ func (t *Topic) normalize(bytesLeft *int64) error {
 		if err := p.normalize(); err != nil {
 			return fmt.Errorf("partition %d: %w", i, err)
 		}
-		if p.Size.Bytes > *bytesLeft/int64(len(p.Replicas)) {
+		maxSize := *bytesLeft / int64(len(p.Replicas)) // Multiplying the size instead could overflow.
+		if p.Size.Bytes > maxSize {
 			return fmt.Errorf("partition %d: %d bytes are more than a cluster can hold", i, p.Size.Bytes)
 		}
 		*bytesLeft -= p.Size.Bytes * int64(len(p.Replicas))
@@ -148,11 +149,13 @@ func (p *Partition) checkFigures() error {
 			return fmt.Errorf("%d bytes per second is not a possible rate", rate.BytesPerSecond)
 		}
 	}
-	if o := p.Offsets; o != nil && (o.Earliest < 0 || o.Latest < o.Earliest) {
-		return fmt.Errorf("offsets cannot run from %d to %d", o.Earliest, o.Latest)
-	}
-	if o := p.Offsets; o != nil && o.Start != nil && (*o.Start < 0 || *o.Start > o.Earliest) {
-		return fmt.Errorf("a log cannot start at %d if its local part starts at %d", *o.Start, o.Earliest)
+	if o := p.Offsets; o != nil {
+		if o.Earliest < 0 || o.Latest < o.Earliest {
+			return fmt.Errorf("offsets cannot run from %d to %d", o.Earliest, o.Latest)
+		}
+		if start := o.firstReadable(); start < 0 || start > o.Earliest {
+			return fmt.Errorf("a log cannot start at %d if its local part starts at %d", start, o.Earliest)
+		}
 	}
 	for _, bytes := range p.Copied {
 		if bytes < 0 {

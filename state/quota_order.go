@@ -20,15 +20,20 @@ func (s *Snapshot) BindingQuota(clients Entity, key string) (quota Entity, value
 }
 
 // matching returns the entities that match all clients of q, in the order in which Kafka tries them. An entity can
-// appear twice.
+// appear twice. A nil name stands for Kafka's default entity.
 func (q QuotaEntity) matching() []QuotaEntity {
 	if ip, hasIP := q[QuotaIP]; hasIP {
 		return []QuotaEntity{{QuotaIP: ip}, {QuotaIP: nil}}
 	}
 	user, client := q[QuotaPrincipal], q[QuotaClientID]
 	return []QuotaEntity{
-		{QuotaPrincipal: user, QuotaClientID: client}, {QuotaPrincipal: user, QuotaClientID: nil}, {QuotaPrincipal: user},
-		{QuotaPrincipal: nil, QuotaClientID: client}, {QuotaPrincipal: nil, QuotaClientID: nil}, {QuotaPrincipal: nil},
-		{QuotaClientID: client}, {QuotaClientID: nil},
+		{QuotaPrincipal: user, QuotaClientID: client},
+		{QuotaPrincipal: user, QuotaClientID: nil},
+		{QuotaPrincipal: user},
+		{QuotaPrincipal: nil, QuotaClientID: client},
+		{QuotaPrincipal: nil, QuotaClientID: nil},
+		{QuotaPrincipal: nil},
+		{QuotaClientID: client},
+		{QuotaClientID: nil},
 	}
 }

@@ -16,7 +16,10 @@ const (
 type Limit struct{ Seconds, Bytes float64 }
 
 // BytesAt returns how many bytes fit within the limit at a write rate, which is in bytes per second.
-func (l Limit) BytesAt(rate float64) float64 { return min(rate*min(l.Seconds, math.MaxInt64), l.Bytes) }
+func (l Limit) BytesAt(rate float64) float64 {
+	finiteSeconds := min(l.Seconds, math.MaxInt64) // A rate of 0 times +Inf would be NaN.
+	return min(rate*finiteSeconds, l.Bytes)
+}
 
 // IsReachedBy reports whether a log has grown to at least 90% of the size limit.
 func (l Limit) IsReachedBy(size Size) bool { return float64(size.Bytes) >= 0.9*l.Bytes }
@@ -43,10 +46,12 @@ func (t *Topic) shownRetention() Retention {
 
 func newRetention(t *Topic, value func(key string) string) Retention {
 	limit := func(key string) float64 {
-		if n, err := strconv.ParseInt(strings.TrimSpace(value(key)), 10, 64); err == nil && n >= 0 && n < math.MaxInt64 {
-			return float64(n)
+		n, err := strconv.ParseInt(strings.TrimSpace(value(key)), 10, 64)
+		isUnlimited := n < 0 || n == math.MaxInt64
+		if err != nil || isUnlimited {
+			return math.Inf(1)
 		}
-		return math.Inf(1)
+		return float64(n)
 	}
 	r := Retention{
 		Total:   Limit{Seconds: limit(RetentionMs) / 1000, Bytes: limit(RetentionBytes)},

@@ -57,8 +57,11 @@ func (r Right) kind() string {
 	return "cluster"
 }
 
+// resourceName returns the topic or the group, of which at most one is set. It is "" for the cluster.
+func (r Right) resourceName() string { return r.Topic + r.Group }
+
 func (r Right) String() string {
-	if name := r.Topic + r.Group; name != "" {
+	if name := r.resourceName(); name != "" {
 		return fmt.Sprintf("%s on %s %q", r.Operation, r.kind(), name)
 	}
 	return fmt.Sprintf("%s on the cluster", r.Operation)
@@ -81,7 +84,7 @@ var plainName = regexp.MustCompile(`^[\w.-]*$`)
 // GrantCommand returns the kafka-acls command that grants the right. The principal must already be
 // quoted for a shell. If it is "", the command has a placeholder.
 func (r Right) GrantCommand(principal string) string {
-	name := r.Topic + r.Group
+	name := r.resourceName()
 	if !plainName.MatchString(name) {
 		name = "'" + strings.ReplaceAll(name, "'", `'\''`) + "'"
 	}

@@ -57,7 +57,8 @@ func (s *Samples) Add(readings map[TopicPartition]LogReading) (isWritten bool) {
 			growth := s.topics[tp.Topic]
 			growth.add(log.last, now)
 			log.last = now
-			s.logs[tp], s.topics[tp.Topic] = log, growth
+			s.logs[tp] = log
+			s.topics[tp.Topic] = growth
 		}
 		isWritten = isWritten || log.records() > 0
 	}

@@ -59,8 +59,8 @@ const (
 // Kafka 4.3).
 const CordonConfig = "cordoned.log.dirs"
 
-// Snapshot is a cluster at one moment. Anything that could not be read is nil, or a Size that is
-// not Known; it is never zero or empty.
+// Snapshot is a cluster at one moment. Anything that could not be read is nil, or a Size that is not Known. So a size
+// of 0 or an empty map is a real answer.
 type Snapshot struct {
 	ClusterID string
 	// ClusterName is the label of the cluster block that a saved snapshot was taken with, or "".
@@ -82,9 +82,10 @@ type Snapshot struct {
 	// for is missing.
 	Values map[string]*ValueSet
 
-	// LastApplied starts with the last commit that a merge has applied. It is nil if that commit is
-	// unknown. If parts of that commit have errors, older commits follow, the latest first. They
-	// have the last valid versions of those parts, which stay in effect.
+	// LastApplied starts with the last commit that a merge has applied. It is nil if that commit is unknown.
+	//
+	// If a part of the configuration has errors in that commit, the part's last valid version stays in effect. The
+	// commits with such versions follow, the latest first.
 	LastApplied []AppliedCommit
 
 	NotOffered NotOffered

@@ -46,9 +46,10 @@ func (b *Broker) skipsTiered() bool { return isTrue(b.Config[SkipTieredConfig]) 
 // SkipTieredConfig, the replica asks the leader for the first offset that is not uploaded yet. A leader without local
 // records has no such offset, as seen on Kafka 4.4. The broker can be nil.
 func (t *Topic) CannotStartCopy(p *Partition, to *Broker) bool {
-	// An empty local log that starts after offset 0 has had records. Without offsets, assume that it has.
-	isAllRemote := p.Size == KnownSize(0) && (p.Offsets == nil || p.Offsets.Earliest > 0)
-	return isAllRemote && t.Tiered() && to != nil && to.skipsTiered()
+	isLocalLogEmpty := p.Size == KnownSize(0)
+	mayHaveHadRecords := p.Offsets == nil || p.Offsets.Earliest > 0
+	isAllRemote := isLocalLogEmpty && mayHaveHadRecords && t.Tiered()
+	return isAllRemote && to != nil && to.skipsTiered()
 }
 
 // StartCopyAdvice says what to do if Topic.CannotStartCopy is true for a broker.
@@ -126,10 +127,11 @@ func (t *Topic) WholeSize(p *Partition) Size {
 	return Size{Bytes: wholeBytes(float64(records) * recordSize), Known: recordSize > 0}
 }
 
-// RegrownSizes returns the local size that each partition of a tiered topic has once its leader holds the whole local
-// retention. A replica that has skipped tiered records is far smaller until then. The estimate scales the largest
-// partition by the number of records that each partition has received. The result is nil if sizes or offsets are
-// unknown.
+// RegrownSizes estimates the local size that each partition of a tiered topic will grow back to. A new replica that has
+// skipped the tiered records starts small, and grows until it holds the whole local retention.
+//
+// The largest partition serves as the model. For example, a partition that has received half as many records is
+// expected to reach half of that size. The result is nil if sizes or offsets are unknown.
 func (t *Topic) RegrownSizes() (bytes []int64) {
 	isUnread := func(p Partition) bool { return p.Offsets == nil || !p.Size.Known }
 	if len(t.Partitions) == 0 || slices.ContainsFunc(t.Partitions, isUnread) {
@@ -138,11 +140,13 @@ func (t *Topic) RegrownSizes() (bytes []int64) {
 	largest := slices.MaxFunc(t.Partitions, func(a, b Partition) int { return cmp.Compare(a.Size.Bytes, b.Size.Bytes) })
 	for i := range t.Partitions {
 		p := &t.Partitions[i]
-		bytes = append(bytes, p.Size.Bytes)
-		if p.Offsets.Earliest > 0 {
+		size := p.Size.Bytes
+		mayHaveSkipped := p.Offsets.Earliest > 0
+		if mayHaveSkipped {
 			share := min(1, float64(p.Offsets.Latest)/float64(largest.Offsets.Latest))
-			bytes[i] = max(bytes[i], int64(share*float64(largest.Size.Bytes)))
+			size = max(size, int64(share*float64(largest.Size.Bytes)))
 		}
+		bytes = append(bytes, size)
 	}
 	return bytes
 }

@@ -182,14 +182,17 @@ func recordSize(before, after LogReading) float64 {
 func (s *Snapshot) MeasureTraffic(earlier *Snapshot, samples *Samples) {
 	period := s.TakenAt.Sub(earlier.TakenAt)
 	s.TrafficPeriod = wholeSeconds(period)
-	tight := s.BrokersLowOnSpace()
+	lowOnSpace := s.BrokersLowOnSpace()
 	for tp, p := range s.Partitions {
 		p.WriteRate, p.ReadRate, p.TrafficPeriod = Rate{}, Rate{}, 0
 		topic, was := s.Topic(tp.Topic), earlier.Partition(tp)
 		if was == nil || topic.HasDifferentID(earlier.Topic(tp.Topic)) {
 			continue
 		}
-		if was.Offsets == nil || p.Offsets == nil || p.Offsets.Latest < was.Offsets.Latest {
+		if was.Offsets == nil || p.Offsets == nil {
+			continue
+		}
+		if isTruncated := p.Offsets.Latest < was.Offsets.Latest; isTruncated {
 			continue
 		}
 		before, after := earlier.logOf(was), s.logOf(p)
@@ -200,13 +203,13 @@ func (s *Snapshot) MeasureTraffic(earlier *Snapshot, samples *Samples) {
 		isCompacted := topic.Compacted()
 		if isCompacted {
 			_, growth := samples.of(tp)
-			if growth.records == 0 { // The sample saw no writes, so the two snapshots must do.
+			if growth.records == 0 { // The sample saw no writes, so use the growth between the two snapshots.
 				growth.add(before, after)
 			}
 			size = growth.recordSize(after)
 		}
 		p.WriteRate = rateOf(after.Latest-before.Latest, size, period)
-		if p.isOnAny(tight) {
+		if p.isOnAny(lowOnSpace) {
 			p.CurrentWriteRate = p.WriteRate
 		}
 		if was.Offsets.Committed != nil && p.Offsets.Committed != nil {
@@ -258,7 +261,10 @@ func (s *Snapshot) CopyTraffic(from *Snapshot) {
 	}
 	for tp, p := range s.Partitions {
 		if was := from.Partition(tp); was != nil {
-			p.Offsets, p.WriteRate, p.ReadRate, p.TrafficPeriod = was.Offsets, was.WriteRate, was.ReadRate, was.TrafficPeriod
+			p.Offsets = was.Offsets
+			p.WriteRate = was.WriteRate
+			p.ReadRate = was.ReadRate
+			p.TrafficPeriod = was.TrafficPeriod
 			p.CurrentWriteRate = was.CurrentWriteRate
 		}
 	}
@@ -273,7 +279,8 @@ func (p *Partition) markApproximate(approximate bool) {
 // recordsRead returns how many records all consumer groups read between two readings.
 func recordsRead(before, after *Positions, elapsed time.Duration) int64 {
 	written := after.Latest - before.Latest
-	uncommitted := int64(float64(written) * commitDelay.Seconds() / elapsed.Seconds())
+	// A group that keeps up still seems to lag by the records that are written between two of its commits.
+	normalLag := int64(float64(written) * commitDelay.Seconds() / elapsed.Seconds())
 	var records int64
 	for group, to := range after.Committed {
 		from, known := before.Committed[group]
@@ -282,7 +289,7 @@ func recordsRead(before, after *Positions, elapsed time.Duration) int64 {
 		}
 		from = max(from, before.firstReadable())
 		to = min(to, after.Latest)
-		keepsUp := before.Latest-from <= uncommitted && after.Latest-to <= uncommitted
+		keepsUp := before.Latest-from <= normalLag && after.Latest-to <= normalLag
 		switch {
 		case to <= from: // The group is idle, or was rewound.
 		case keepsUp:

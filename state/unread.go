@@ -239,11 +239,14 @@ func NewUnread(what Part, name string, err error) Unread {
 		u.Reason, u.Address = noAnswer.Error(), noAnswer.Address
 	}
 	refusal, isRefusal := errors.AsType[*Error](err)
-	right, isMissing := u.MissingRight()
+	if !isRefusal {
+		return u
+	}
+	right, lacksRight := u.MissingRight()
 	switch {
-	case isRefusal && isMissing: // The broker's message is left out, since it can be a dump of the request.
+	case lacksRight: // The broker's message is left out, since it can be a dump of the request.
 		u.Reason = fmt.Sprintf("%s: needs %s on the %s", refusal.Name, right.Operation, right.kind())
-	case isRefusal && u.Cause == CauseDown && refusal.Message != "":
+	case u.Cause == CauseDown && refusal.Message != "":
 		u.Reason = refusal.Message
 	}
 	return u
@@ -282,7 +285,7 @@ func (s *Snapshot) UnexpectedUnread() []Unread {
 // addresses. The snapshot then has only what a bootstrap address has returned.
 func (s *Snapshot) NoBrokerAnswers() bool {
 	answers := func(id BrokerID) bool {
-		u, _ := s.FindUnread(PartLogDirs, fmt.Sprint(id))
+		u, _ := s.FindUnread(PartLogDirs, fmt.Sprint(id)) // Only the broker itself can report its log dirs.
 		return !u.Cause.IsConnectionFailure()
 	}
 	return len(s.LiveBrokers()) > 0 && !slices.ContainsFunc(s.LiveBrokers(), answers)

@@ -60,10 +60,14 @@ var (
 func (q QuotaEntity) String() string {
 	var parts []string
 	for _, part := range []string{QuotaPrincipal, QuotaClientID, QuotaIP} {
-		if name, has := q[part]; name != nil {
-			parts = append(parts, quotaPrefixes[part]+escapeQuotaPart.Replace(*name))
-		} else if has {
+		name, has := q[part]
+		if !has {
+			continue
+		}
+		if name == nil {
 			parts = append(parts, quotaPrefixes[part]+Wildcard)
+		} else {
+			parts = append(parts, quotaPrefixes[part]+escapeQuotaPart.Replace(*name))
 		}
 	}
 	return strings.Join(parts, "/")

@@ -83,7 +83,11 @@ func (k *ValueKind) Key(name string) *ValueKey {
 // Removes reports whether a key is removed from the cluster if the block does not declare it.
 func (k *ValueKind) Removes(name string) bool {
 	key := k.Key(name)
-	return key != nil && (k.LeavesUndeclaredKey == nil || !k.LeavesUndeclaredKey(key))
+	if key == nil {
+		return false
+	}
+	stays := k.LeavesUndeclaredKey != nil && k.LeavesUndeclaredKey(key)
+	return !stays
 }
 
 // IsInherited reports whether topics inherit some of the kind's keys.
