@@ -1,5 +1,5 @@
-// Package docs gives the program the references of its language and its warnings, so that `ballast help` and
-// the documents cannot differ.
+// Package docs embeds two reference documents, about the language and the warnings. `ballast help` prints from them,
+// so the help and the documents cannot differ.
 package docs
 
 import (
@@ -38,6 +38,7 @@ var warnings string
 // Warning returns the meaning of a warning's code in Markdown, or "" for an unknown code.
 func Warning(code string) string {
 	for line := range strings.Lines(warnings) {
+		// A row such as "| `code` | meaning |" splits into four cells, of which the first and the last are blank.
 		if cells := strings.Split(line, "|"); len(cells) == 4 && strings.Contains(cells[1], "`"+code+"`") {
 			return strings.TrimSpace(cells[2])
 		}

@@ -110,7 +110,7 @@ func placeByBallast(r *Request, d *Document, existing replicas) replicas {
 	if existing == nil {
 		t.Config[state.MinISRConfig] = "1" // Any valid min ISR gives the same placement.
 	} else {
-		t.ReplicationFactor = 0
+		t.ReplicationFactor = 0 // The topic keeps its live replication factor and configs.
 		t.IgnoreConfig = []string{"*"}
 	}
 	desired := *r.Desired

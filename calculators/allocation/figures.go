@@ -47,15 +47,15 @@ func figures(r *Request, d *Document, topic replicas) *Figures {
 // racks and other topics unset.
 func measureBalance(brokers []Broker, loads map[state.BrokerID]Load) *Figures {
 	f := &Figures{}
-	weights := 0
-	sum := 0
+	totalWeight := 0
+	totalReplicas := 0
 	var replicas, leaders []int
 	for _, b := range brokers {
 		load := loads[b.ID]
 		switch {
 		case b.Eligible:
-			weights += b.Weight
-			sum += load.Replicas
+			totalWeight += b.Weight
+			totalReplicas += load.Replicas
 			replicas = append(replicas, load.Replicas)
 			leaders = append(leaders, load.Leaders)
 			if load.Replicas == 0 {
@@ -73,7 +73,7 @@ func measureBalance(brokers []Broker, loads map[state.BrokerID]Load) *Figures {
 	f.Leaders = spanOf(leaders)
 	for _, b := range brokers {
 		if b.Eligible {
-			share := float64(sum*b.Weight) / float64(weights)
+			share := float64(totalReplicas*b.Weight) / float64(totalWeight)
 			f.AboveShare = max(f.AboveShare, float64(loads[b.ID].Replicas)-share)
 		}
 	}
@@ -106,7 +106,8 @@ func unevenRacks(brokers []Broker, partitions replicas, siteOf func(rack string)
 	}
 	n := 0
 	for _, list := range partitions {
-		if !state.IsEvenSpread(lists.Map(list, func(b state.BrokerID) string { return rackOf[b] }), racks, siteOf) {
+		racksOfReplicas := lists.Map(list, func(b state.BrokerID) string { return rackOf[b] })
+		if !state.IsEvenSpread(racksOfReplicas, racks, siteOf) {
 			n++
 		}
 	}

@@ -62,7 +62,9 @@ func defaultStart(r *Request) *int {
 	at := 0
 	if live := r.live(); live != nil && len(live.Partitions[0].Replicas) > 0 {
 		leader := live.Partitions[0].Replicas[0]
-		at = max(0, slices.IndexFunc(liveBrokers(r), func(b state.Broker) bool { return b.ID >= leader }))
+		if i := slices.IndexFunc(liveBrokers(r), func(b state.Broker) bool { return b.ID >= leader }); i >= 0 {
+			at = i
+		}
 	}
 	return &at
 }

@@ -17,12 +17,13 @@ func advice(g *state.Group, own Assignor, spread Spread) []string {
 	}
 	first := subscription(&g.Members[0])
 	subscribesDifferently := func(m state.GroupMember) bool { return !slices.Equal(subscription(&m), first) }
-	uneven := own == Range && len(first) > 1 && spread.Most-spread.Least > 1
+	isUneven := spread.Most-spread.Least > 1
+	readsSeveralTopics := len(first) > 1
 	switch {
 	case slices.ContainsFunc(g.Members, subscribesDifferently):
 		out = append(out, "Members subscribe to different topics. "+
 			"Use one group per set of topics, so that a change to one does not rebalance the others.")
-	case uneven:
+	case own == Range && readsSeveralTopics && isUneven:
 		out = append(out, fmt.Sprintf("range gives the first members more of each topic: %d partitions, others have %d. "+
 			"Use cooperative-sticky.", spread.Most, spread.Least))
 	case own != "" && own != CooperativeSticky:

@@ -135,6 +135,7 @@ func (g *indexedGroup) cooperative() (owners []int, rebalances int) {
 		if again := g.withhold(owners); !again || rebalances == maxRebalances {
 			return owners, rebalances
 		}
+		// In the next rebalance, each member claims exactly what it has just got.
 		g.presentOwners = owners
 		g.hasStaleClaims = false
 		for p, m := range owners {

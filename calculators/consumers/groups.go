@@ -26,8 +26,8 @@ type Cluster interface {
 // Without globs, it keeps all groups if there is no plan. With a plan, it keeps those that the plan can
 // affect, and those with partitions that no member reads yet.
 //
-// The result missed is true if a group that was asked for by its exact name could not be read. It fails if
-// the groups cannot be listed or described at all.
+// The result missed is true if a group that was asked for by its exact name could not be read. ReadGroups fails if the
+// groups cannot be listed or described at all.
 func (r *Reading) ReadGroups(ctx context.Context, client Cluster, globs []string) (missed bool, err error) {
 	resized := resized(r.Before, r.After)
 	listed, unread, err := client.ListGroups(ctx)
@@ -43,12 +43,13 @@ func (r *Reading) ReadGroups(ctx context.Context, client Cluster, globs []string
 	if err != nil {
 		return false, diag.Fail("Cannot read the consumer groups", "%v", err)
 	}
+	keepsOnlyAffected := len(globs) == 0 && r.Plan != ""
 	for i := range groups {
 		g := &groups[i]
 		isRead := errs[i] == nil
 		mayReadResized := len(resized) > 0 && (!isRead || isAffected(g, resized))
 		affected := mayReadResized || (isRead && hasUnassigned(g, r.Before))
-		if len(globs) == 0 && r.Plan != "" && !affected {
+		if keepsOnlyAffected && !affected {
 			continue
 		}
 		if !isRead && slices.Contains(globs, g.Name) {

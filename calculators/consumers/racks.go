@@ -40,9 +40,9 @@ func looksAtRacks(a Assignor, g *state.Group, s *state.Snapshot) bool {
 func racksMatter(
 	memberRacks map[string]bool, rackOf map[state.BrokerID]string, s *state.Snapshot, topics ...string,
 ) bool {
-	all := map[string]bool{}
-	shared := false
-	fewest := math.MaxInt
+	usedRacks := map[string]bool{}
+	hasMemberInUsedRack := false
+	fewestRacksOfPartition := math.MaxInt
 	for _, name := range topics {
 		t := s.Topic(name)
 		if t == nil {
@@ -53,12 +53,12 @@ func racksMatter(
 			for _, id := range t.Partitions[i].Replicas {
 				if rack := rackOf[id]; rack != "" {
 					racks[rack] = true
-					all[rack] = true
-					shared = shared || memberRacks[rack]
+					usedRacks[rack] = true
+					hasMemberInUsedRack = hasMemberInUsedRack || memberRacks[rack]
 				}
 			}
-			fewest = min(fewest, len(racks))
+			fewestRacksOfPartition = min(fewestRacksOfPartition, len(racks))
 		}
 	}
-	return shared && fewest < len(all)
+	return hasMemberInUsedRack && fewestRacksOfPartition < len(usedRacks)
 }

@@ -23,11 +23,14 @@ func (g *indexedGroup) stickyMixed() []int {
 	s := &mixedShares{indexedGroup: g, owners: slices.Clone(g.presentOwners), count: make([]int, len(g.members))}
 	unsubscribed := false // It becomes true if a member owns a partition of a topic that it no longer subscribes to.
 	for p, m := range s.owners {
-		if m != nobody && !g.subscribes[m][g.topicOf[p]] {
+		if m == nobody {
+			continue
+		}
+		if g.subscribes[m][g.topicOf[p]] {
+			s.count[m]++
+		} else {
 			s.owners[p] = nobody
 			unsubscribed = true
-		} else if m != nobody {
-			s.count[m]++
 		}
 	}
 	all := s.mostConstrainedFirst()
@@ -41,7 +44,7 @@ func (g *indexedGroup) stickyMixed() []int {
 		}
 	}
 	s.initial = slices.Clone(s.owners)
-	if !unsubscribed {
+	if !unsubscribed { // Like Kafka, first try to move only the partitions that had no owner.
 		s.evenOut(given)
 	}
 	s.evenOut(all)
@@ -65,32 +68,39 @@ func (s *mixedShares) leastLoaded(p int) int {
 	return slices.MinFunc(s.subscribers[s.topicOf[p]], func(a, b int) int { return cmp.Compare(s.count[a], s.count[b]) })
 }
 
-// evenOut moves partitions of a list to members that have at least two fewer than their
-// owner, as long as it finds such members.
+// evenOut moves each listed partition to its least loaded subscriber, if its owner has at least two partitions more
+// than that subscriber. It repeats this until no partition moves.
 func (s *mixedShares) evenOut(list []int) {
 	for again := true; again; {
 		again = false
 		for _, p := range list {
-			if to := s.leastLoaded(p); s.count[to] < s.count[s.owners[p]]-1 {
-				s.move(p, to)
+			if to := s.leastLoaded(p); s.count[s.owners[p]]-s.count[to] >= 2 {
+				s.move(s.partitionToMove(p, to), to)
 				again = true
 			}
 		}
 	}
 }
 
-// move gives partition p to another member. If a partition of the same topic has earlier moved in the opposite
-// direction, it moves that one back instead. The loads end up the same, and fewer partitions change their
-// owner.
-func (s *mixedShares) move(p, to int) {
+// partitionToMove returns p, or a partition that should go to the member in place of p. Suppose that p began at member
+// A and should go to B, and that partition q of the same topic has moved from B to A. Then q goes back instead, so
+// that fewer partitions change their owner.
+func (s *mixedShares) partitionToMove(p, to int) int {
 	from := s.initial[p]
+	if from == to {
+		return p
+	}
 	t := s.topicOf[p]
-	for q := s.first[t]; q < s.first[t+1] && from != to; q++ {
+	for q := s.first[t]; q < s.first[t+1]; q++ {
 		if s.initial[q] == to && s.owners[q] == from {
-			p = q
-			break
+			return q
 		}
 	}
+	return p
+}
+
+// move gives partition p to another member.
+func (s *mixedShares) move(p, to int) {
 	s.count[s.owners[p]]--
 	s.owners[p] = to
 	s.count[to]++

@@ -83,9 +83,12 @@ func (w workload) disk(b *Broker, s share) *Measure {
 		return nil
 	}
 	// Kafka deletes only whole segments, so a replica can hold up to one segment beyond its retention.
-	replicaSize := w.rate*float64(w.Retention) + min(segmentBytes, w.rate*segmentSeconds)
-	needed := state.DiskNeeded(replicaSize*float64(ceilDiv(s.replicas, dirs)), w.DiskHeadroom)
-	return &Measure{Value: roundUp(needed), Limit: free + b.TopicBytes/dirs}
+	segmentSize := min(segmentBytes, w.rate*segmentSeconds)
+	replicaSize := w.rate*float64(w.Retention) + segmentSize
+	replicasPerDir := ceilDiv(s.replicas, dirs)
+	needed := state.DiskNeeded(replicaSize*float64(replicasPerDir), w.DiskHeadroom)
+	alreadyStored := b.TopicBytes / dirs
+	return &Measure{Value: roundUp(needed), Limit: free + alreadyStored}
 }
 
 // smallestLogDir returns the free space of the fullest log dir that accepts replicas, and
@@ -110,7 +113,11 @@ func smallestLogDir(list []state.LogDir) (free, dirs int64, known bool) {
 func (r *Report) ratePerPartition() float64 { return float64(r.Demand) / float64(r.Partitions) }
 
 // roundUp rounds up to a whole number. It ignores a tiny excess that comes from floating-point arithmetic.
-func roundUp(f float64) int64 { return int64(math.Ceil(min(f, math.MaxInt64/2) - 1e-6)) }
+func roundUp(f float64) int64 {
+	const tinyExcess = 1e-6
+	f = min(f, math.MaxInt64/2) // The conversion must not overflow.
+	return int64(math.Ceil(f - tinyExcess))
+}
 
 // checks compares the topic in the report with all limits, and returns a Check for each.
 func checks(in *Input, r *Report) []Check {
@@ -153,8 +160,9 @@ func (l *brokerLimit) check(in *Input, r *Report) Check {
 			c.Dead = m
 		}
 	}
+	hasUnknownLimit := func(b Broker) bool { return l.measure(&b, share{}) == nil }
 	switch {
-	case slices.ContainsFunc(in.Brokers, func(b Broker) bool { return l.measure(&b, share{}) == nil }):
+	case slices.ContainsFunc(in.Brokers, hasUnknownLimit):
 		c.Unchecked = l.missing
 	case c.Alive == nil:
 		c.Unchecked = "the replicas do not fit on the brokers"
@@ -195,8 +203,8 @@ func (m *Measure) isTighterThan(other *Measure) bool {
 	return float64(m.Value)*float64(max(other.Limit, 1)) > float64(other.Value)*float64(max(m.Limit, 1))
 }
 
-// afterFailure returns the brokers that are left if the one at the given index fails. Its replicas
-// of other topics are divided among them.
+// afterFailure returns the brokers that are left if the broker at the given index fails. Each takes over an equal
+// part of the failed broker's replicas of other topics.
 func afterFailure(brokers []Broker, dead int) []Broker {
 	left := slices.Delete(slices.Clone(brokers), dead, dead+1)
 	for i := range left {

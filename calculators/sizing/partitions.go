@@ -32,13 +32,14 @@ func (r *Report) countPartitions(in *Input) {
 // partitions than that, a multiple of the racks at least gives every rack the same number of leaders.
 func multiple(in *Input, r *Report) (int, MultipleOf) {
 	units := weightUnits(in.Brokers)
+	hasEqualWeights := units == r.Brokers
 	switch {
 	case in.Multiple > 0:
 		return in.Multiple, OfGiven
-	case r.Needed >= units && units != r.Brokers:
-		return units, OfWeights
-	case r.Needed >= r.Brokers && units == r.Brokers:
+	case hasEqualWeights && r.Needed >= r.Brokers:
 		return r.Brokers, OfBrokers
+	case !hasEqualWeights && r.Needed >= units:
+		return units, OfWeights
 	case r.Racks > 1 && in.Spread:
 		return r.Racks, OfRacks
 	}
@@ -65,12 +66,19 @@ func gcd(a, b int64) int64 {
 }
 
 // ceilDiv returns a/b rounded up, for a >= 0 and b > 0.
-func ceilDiv(a, b int64) int64 { return a/b + min(a%b, 1) }
+func ceilDiv(a, b int64) int64 {
+	if a%b == 0 {
+		return a / b
+	}
+	return a/b + 1
+}
 
 // consumersNeeded returns how many members a group needs so that no member gets more traffic than
 // it can read. The argument demand is the topic's throughput, and the argument rate is what one
 // member reads. Both are in bytes per second.
 func consumersNeeded(partitions int, demand, rate int64) int {
-	perMember := int64(float64(rate) * float64(partitions) / float64(demand))
-	return int(ceilDiv(int64(partitions), min(max(perMember, 1), int64(partitions))))
+	partitionsPerMember := int64(float64(rate) * float64(partitions) / float64(demand))
+	partitionsPerMember = max(partitionsPerMember, 1) // Members cannot share a partition.
+	partitionsPerMember = min(partitionsPerMember, int64(partitions))
+	return int(ceilDiv(int64(partitions), partitionsPerMember))
 }

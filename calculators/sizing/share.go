@@ -84,6 +84,7 @@ func spread(brokers []Broker, cluster domain, partitions, rf int) ([]share, bool
 	}
 	hasWeights := slices.ContainsFunc(brokers, func(b Broker) bool { return weight(b) != weight(brokers[0]) })
 	out := make([]share, len(brokers))
+	// fill divides an amount of replicas among the parts of a domain, and in the end among their brokers.
 	var fill func(d domain, amount int64)
 	fill = func(d domain, amount int64) {
 		level := lowestLevel(p, func(level int64) bool {
@@ -97,9 +98,10 @@ func spread(brokers []Broker, cluster domain, partitions, rf int) ([]share, bool
 		for _, b := range d.brokers {
 			replicas := replicasAt(brokers[b], level, p)
 			shareOf := func(total int64) int64 { return ceilDiv(total*weight(brokers[b]), totalWeight) }
+			// replicasAt rounds a share of 4.2 replicas down to 4, but a real placement can give the broker 5.
 			roundedUp := min(p, shareOf(p*int64(rf)))
 			if hasWeights && roundedUp == replicas+1 {
-				replicas = roundedUp // Placement can round up the share of any broker.
+				replicas = roundedUp
 			}
 			leaders := min(replicas, shareOf(p))
 			out[b] = share{replicas: replicas, leaders: leaders, followers: rf - 1}
@@ -118,7 +120,9 @@ const levelScale = 1 << 16
 // replicasAt returns how many replicas a broker holds at a level. It rounds to the nearest number, as the
 // Sainte-Laguë method of apportionment does.
 func replicasAt(b Broker, level, partitions int64) int64 {
-	return min((level*weight(b)+levelScale/2)/levelScale, partitions)
+	scaled := level * weight(b)
+	rounded := (scaled + levelScale/2) / levelScale
+	return min(rounded, partitions)
 }
 
 // capacity returns how many replicas a domain holds at a level. It also reports whether the domain and
@@ -133,7 +137,9 @@ func (d domain) capacity(brokers []Broker, level, partitions int64) (sum int64, 
 	for _, b := range d.brokers {
 		sum += replicasAt(brokers[b], level, partitions)
 	}
-	return min(sum, int64(d.bound.Max)*partitions), fits && sum >= int64(d.bound.Min)*partitions
+	least := int64(d.bound.Min) * partitions
+	most := int64(d.bound.Max) * partitions
+	return min(sum, most), fits && sum >= least
 }
 
 // lowestLevel returns the lowest level for which isEnough is true. If there is none, it returns a level at

@@ -44,13 +44,13 @@ func addEligibleBrokers(in *Input, d *config.Desired, snap *state.Snapshot, t *c
 		in.Spread = in.Spread && e.Rack != ""
 	}
 	for i := range snap.Topics {
-		other := &snap.Topics[i]
-		own := other.Name == t.Name
+		live := &snap.Topics[i]
+		own := live.Name == t.Name
 		if own {
-			in.Existing = len(other.Partitions)
+			in.Existing = len(live.Partitions)
 		}
-		for j := range other.Partitions {
-			tallyReplicas(byID, &other.Partitions[j], own)
+		for j := range live.Partitions {
+			tallyReplicas(byID, &live.Partitions[j], own)
 		}
 	}
 }

@@ -26,7 +26,7 @@ func Nearest(given string, candidates []string) string {
 		}
 		if edits := levenshtein.Distance(strings.ToLower(given), strings.ToLower(candidate), nil); edits <= maxEdits {
 			best = candidate
-			maxEdits = edits - 1
+			maxEdits = edits - 1 // A later candidate must be nearer to win.
 		}
 	}
 	return best

@@ -10,11 +10,16 @@ import (
 // commandStart matches the first words of the commands that messages suggest.
 const commandStart = `(ballast (apply|import|init|plan|show|snapshot|status)|kafka-\S+|git|mkdir)`
 
-// unbreakable matches text to copy: HCL or a command at the end of a line, and text in backticks. A single
-// expression for all would take quadratic time on a long word with many backticks.
+// unbreakable matches the text that users copy. A single expression for all cases would take quadratic time on a long
+// word with many backticks.
 var unbreakable = []*regexp.Regexp{
+	// HCL from a colon to the end of the line, such as `Set: partitions = 6` or `Add: broker "1" { drain = true }`.
+	// A final period marks a sentence, which does not match.
 	regexp.MustCompile(`\S*: [a-z_]+( "[^"]*")? (= .*[^.\n]|\{.*\})(\n|$)`),
+	// A command from a colon or an indent to the end of the line, such as `Run: ballast plan`. It can end in a period
+	// only if that is a path, as in `git add .`.
 	regexp.MustCompile(`(?m)(\S*: |^ +)` + commandStart + `\b(.*([^.\n]|[ ./]\.))?$`),
+	// Text in backticks.
 	regexp.MustCompile("`[^`\n]*`"),
 }
 

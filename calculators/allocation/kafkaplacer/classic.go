@@ -71,9 +71,8 @@ func (c Classic) check() error {
 	case c.Start < 0 || c.Shift < 0 || c.First < 0:
 		return errors.New("start index, shift and first partition must not be negative")
 	}
-	without := slices.IndexFunc(c.Brokers, func(b state.Broker) bool { return b.Rack == "" })
-	with := slices.IndexFunc(c.Brokers, func(b state.Broker) bool { return b.Rack != "" })
-	if without >= 0 && with >= 0 {
+	someLackRack := slices.ContainsFunc(c.Brokers, func(b state.Broker) bool { return b.Rack == "" })
+	if someLackRack && countRacks(c.Brokers) > 0 {
 		return errSomeRacks
 	}
 	return nil
@@ -91,7 +90,7 @@ func countRacks(brokers []state.Broker) int {
 }
 
 // alternateRacks orders brokers so that each rack takes its turn: racks by name,
-// and the brokers of a rack by id.
+// and the brokers of a rack by id. For example, racks a = [1 2 3] and b = [4 5] give [1 4 2 5 3].
 func alternateRacks(brokers []state.Broker) []state.Broker {
 	sorted := slices.SortedFunc(slices.Values(brokers), func(a, b state.Broker) int {
 		return cmp.Or(cmp.Compare(a.Rack, b.Rack), cmp.Compare(a.ID, b.ID))
@@ -109,7 +108,8 @@ func alternateRacks(brokers []state.Broker) []state.Broker {
 // follower returns the index of a partition's i-th follower among n brokers. The argument first is
 // the index of the leader, which is never returned.
 func follower(first, shift, i, n int) int {
-	return (first + 1 + (shift+i)%(n-1)) % n
+	distance := 1 + (shift+i)%(n-1) // from 1 to n-1
+	return (first + distance) % n
 }
 
 // placeInTurn places a partition on brokers without racks.

@@ -33,8 +33,8 @@ func (r *javaRandom) intN(n int) int {
 	if isPowerOfTwo := bound&(bound-1) == 0; isPowerOfTwo {
 		return int(int64(bound) * int64(bits) >> 31)
 	}
-	// An overflow means that the random number is above the last multiple of n. Using it would
-	// favor the low results.
+	// The sum below overflows, and becomes negative, if bits is above the last multiple of n that fits in 31 bits.
+	// Such a number would favor the low results, so Java draws again.
 	for bits-bits%bound+(bound-1) < 0 {
 		bits = r.next31()
 	}
@@ -58,16 +58,15 @@ func javaHash(s string) uint32 {
 	return h ^ h>>16
 }
 
-// hashMapOrder returns the racks in the order in which a java.util.HashMap with
-// their names as keys iterates, if they were added in the order of the list.
+// hashMapOrder returns the racks in the iteration order of a java.util.HashMap. It assumes that the keys are the
+// racks' names, and that they were added in the given order.
 func hashMapOrder(racks []*rack) []*rack {
 	buckets := uint32(16)
 	for float64(len(racks)) > 0.75*float64(buckets) {
 		buckets *= 2
 	}
 	out := slices.Clone(racks)
-	slices.SortStableFunc(out, func(a, b *rack) int {
-		return cmp.Compare(javaHash(a.name)&(buckets-1), javaHash(b.name)&(buckets-1))
-	})
+	bucketOf := func(r *rack) uint32 { return javaHash(r.name) % buckets }
+	slices.SortStableFunc(out, func(a, b *rack) int { return cmp.Compare(bucketOf(a), bucketOf(b)) })
 	return out
 }
