@@ -197,7 +197,7 @@ func makeReport(in Input) (*Report, error) {
 		Version:  version,
 		Tool:     in.Tool,
 		Topic:    in.Topic,
-		Demand:   int64(math.Ceil(float64(in.Throughput) * in.Growth)),
+		Demand:   int64(math.Round(float64(in.Throughput) * in.Growth)),
 		Growth:   in.Growth,
 		RF:       in.RF,
 		Brokers:  len(in.Brokers),

@@ -338,3 +338,12 @@ func TestATopicIsSizedWithTheDeclaredWeightsAndSites(t *testing.T) {
 		}
 	}
 }
+
+func TestARoundingErrorInTheGrowthAddsNoPartition(t *testing.T) {
+	for throughput, want := range map[int64]int{100e6: 22, 100e9: 22_000} {
+		r := mustMake(t, exampleInput(func(in *Input) { in.Throughput, in.Growth = throughput, 1.1 }))
+		if r.Needed != want {
+			t.Errorf("%d B/s, grown by a tenth, need %d partitions of 5 MB/s; want %d", throughput, r.Needed, want)
+		}
+	}
+}
