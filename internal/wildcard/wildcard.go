@@ -3,6 +3,7 @@ package wildcard
 import (
 	"slices"
 	"strings"
+	"unicode/utf8"
 )
 
 // MatchAny reports whether one of the globs matches.
@@ -23,23 +24,27 @@ const (
 // match reports whether a pattern matches the whole text. If textHasWildcards is set, a ? in the text also
 // matches any character. After a mismatch, it lets the last * match one more character, and tries again.
 func match(pattern, text string, textHasWildcards bool) bool {
-	var p, i int
+	var p, i int // These are byte offsets in the pattern and in the text.
 	// star is the index of the last * in the pattern so far. starEnd is the end of the text that this *
 	// matches.
 	star := -1
 	starEnd := 0
 	for i < len(text) {
-		isWildcard := textHasWildcards && text[i] == '?'
+		hasPatternLeft := p < len(pattern)
+		textAllowsAny := textHasWildcards && text[i] == '?'
 		switch {
-		case p < len(pattern) && pattern[p] == '*':
+		case hasPatternLeft && pattern[p] == '*':
 			star = p
 			starEnd = i
 			p++
-		case p < len(pattern) && (pattern[p] == '?' || pattern[p] == text[i] || isWildcard):
+		case hasPatternLeft && (pattern[p] == '?' || textAllowsAny):
+			p += firstRuneLen(pattern[p:])
+			i += firstRuneLen(text[i:])
+		case hasPatternLeft && pattern[p] == text[i]:
 			p++
 			i++
 		case star >= 0:
-			starEnd++
+			starEnd += firstRuneLen(text[starEnd:])
 			p = star + 1
 			i = starEnd
 		default:
@@ -47,6 +52,11 @@ func match(pattern, text string, textHasWildcards bool) bool {
 		}
 	}
 	return strings.Trim(pattern[p:], "*") == ""
+}
+
+func firstRuneLen(s string) int {
+	_, bytes := utf8.DecodeRuneInString(s)
+	return bytes
 }
 
 // Overlap reports whether some text matches both globs.
@@ -59,7 +69,22 @@ func Overlap(a, b string) bool {
 	}
 	// Both globs have a star, which can match the whole middle of the other glob. So only the parts before the
 	// first star and after the last one must agree.
-	head := min(strings.Index(a, "*"), strings.Index(b, "*"))
-	tail := min(len(a)-strings.LastIndex(a, "*"), len(b)-strings.LastIndex(b, "*")) - 1
-	return match(a[:head], b[:head], wildcardText) && match(a[len(a)-tail:], b[len(b)-tail:], wildcardText)
+	x, y := []rune(a), []rune(b)
+	startsAgree := agreeUpToStar(x, y)
+	slices.Reverse(x)
+	slices.Reverse(y)
+	endsAgree := agreeUpToStar(x, y)
+	return startsAgree && endsAgree
+}
+
+// agreeUpToStar reports whether two globs can match the same characters, up to the first * in either of them. Both
+// globs must have a *.
+func agreeUpToStar(a, b []rune) bool {
+	for i := 0; a[i] != '*' && b[i] != '*'; i++ {
+		allowsAny := a[i] == '?' || b[i] == '?'
+		if a[i] != b[i] && !allowsAny {
+			return false
+		}
+	}
+	return true
 }

@@ -18,3 +18,22 @@ func TestMatchGlob(t *testing.T) {
 		}
 	}
 }
+
+func TestAQuestionMarkMatchesAWholeCharacter(t *testing.T) {
+	for pattern, want := range map[string]bool{"a?b": true, "a???b": false, "*??b": true, "*???b": false, "*€?": true} {
+		if got := Match(pattern, "a€b"); got != want {
+			t.Errorf("%q matches a€b: got %v, want %v", pattern, got, want)
+		}
+	}
+	for _, c := range []struct {
+		a, b string
+		want bool
+	}{
+		{"a?b", "a€b", true}, {"a???b", "a€b", false}, {"?b*", "€b*", true}, {"*a?", "*a€", true},
+		{"?a*", "€b*", false}, {"*a?", "*b€", false}, {"a*z", "abc*xyz", true}, {"*", "a*b", true},
+	} {
+		if Overlap(c.a, c.b) != c.want || Overlap(c.b, c.a) != c.want {
+			t.Errorf("%q and %q overlap: want %v in both orders", c.a, c.b, c.want)
+		}
+	}
+}
