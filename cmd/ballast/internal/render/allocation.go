@@ -142,18 +142,18 @@ func writeFigures(t *layout.Writer, d *allocation.Document) {
 		}
 		return cmp.Or(text, "0")
 	}
-	for i, f := range kafka {
-		if f.Text+ballast[i].Text != "" {
-			rows.Add(f.Label, cell(d.Kafka, f.Text), cell(d.Ballast, ballast[i].Text))
+	for i := range kafka {
+		if kafka[i].Text != "" || ballast[i].Text != "" {
+			rows.Add(kafka[i].Label, cell(d.Kafka, kafka[i].Text), cell(d.Ballast, ballast[i].Text))
 		}
 	}
 	t.Table("  ", rows)
 	t.Blank()
-	if x := d.Draws; x != nil {
+	if draws := d.Draws; draws != nil {
 		t.Wrapped("", fmt.Sprintf("Kafka spread the leaders evenly in %s of %s. "+
 			"In those placements, the highest leader count on a broker was %s, and the highest replica count was %s.",
-			humanize.Comma(int64(x.EvenLeaders)), phrase.Count(x.Count, "random placement"),
-			rangeWords(&x.MostLeaders), rangeWords(&x.MostReplicas)))
+			humanize.Comma(int64(draws.EvenLeaders)), phrase.Count(draws.Count, "random placement"),
+			rangeWords(&draws.MostLeaders), rangeWords(&draws.MostReplicas)))
 		t.Blank()
 	}
 }

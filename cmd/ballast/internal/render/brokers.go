@@ -34,31 +34,34 @@ func concernsBrokers(p *plans.Plan) bool {
 // writeBrokers writes the table of the brokers that a plan changes. If there are too many, it shows those that
 // change most, and adds a line with the highest usage of any broker.
 func writeBrokers(t *layout.Writer, p *plans.Plan) {
-	list := slices.DeleteFunc(slices.Clone(p.Brokers), isUnaffected)
-	if !p.MovesReplicasOrLeaders() || len(list) == 0 {
+	affected := slices.DeleteFunc(slices.Clone(p.Brokers), isUnaffected)
+	if !p.MovesReplicasOrLeaders() || len(affected) == 0 {
 		return
 	}
 	if !t.Full && !concernsBrokers(p) {
 		return
 	}
-	shown := highest(list, t.ShownCount(len(list), layout.FoldBrokers), relativeChange)
+	shown := highest(affected, t.ShownCount(len(affected), layout.FoldBrokers), relativeChange)
 	t.Line("Brokers:")
 	t.Table("  ", brokerTable(shown))
-	writeFoldedBrokers(t, len(list)-len(shown), "with smaller changes")
-	if n := len(p.Brokers) - len(list); n > 0 {
+	writeFoldedBrokers(t, len(affected)-len(shown), "with smaller changes")
+	if n := len(p.Brokers) - len(affected); n > 0 {
 		t.Line("  %s not affected", english.Plural(n, "broker is", "brokers are"))
 	}
-	if len(shown) < len(list) {
+	if len(shown) < len(affected) {
 		writeHighestUsage(t, p.Brokers)
 	}
-	writeUsageNote(t, planUsages(list))
+	writeUsageNote(t, planUsages(affected))
 	t.Blank()
 }
 
 // relativeChange adds up the fractions by which a broker's bytes, replicas and leaders change. So a new or a drained
 // broker ranks highest, even if it is small, or sizes are unknown.
 func relativeChange(b plans.Broker) float64 {
-	share := func(before, after float64) float64 { return math.Abs(after-before) / max(1, before, after) }
+	share := func(before, after float64) float64 {
+		larger := max(before, after, 1) // The 1 avoids a division by 0.
+		return math.Abs(after-before) / larger
+	}
 	return share(float64(b.Before.Bytes), float64(b.After.Bytes)) +
 		share(float64(b.Before.Replicas), float64(b.After.Replicas)) +
 		share(float64(b.Before.Leaders), float64(b.After.Leaders))
@@ -84,8 +87,11 @@ func highest[T any](list []T, n int, weight func(T) float64) (out []T) {
 	for i := range indexes {
 		indexes[i] = i
 	}
-	slices.SortStableFunc(indexes, func(a, b int) int { return cmp.Compare(weight(list[b]), weight(list[a])) })
-	for _, i := range slices.Sorted(slices.Values(indexes[:n])) {
+	highestFirst := func(a, b int) int { return cmp.Compare(weight(list[b]), weight(list[a])) }
+	slices.SortStableFunc(indexes, highestFirst)
+	chosen := indexes[:n]
+	slices.Sort(chosen)
+	for _, i := range chosen {
 		out = append(out, list[i])
 	}
 	return out
@@ -93,12 +99,14 @@ func highest[T any](list []T, n int, weight func(T) float64) (out []T) {
 
 // writeHighestUsage writes the highest known disk use and traffic of any broker, before and after a plan.
 func writeHighestUsage(t *layout.Writer, all []plans.Broker) {
+	usagesBefore := lists.Map(all, func(b plans.Broker) state.Usage { return b.Before.Usage })
+	usagesAfter := lists.Map(all, func(b plans.Broker) state.Usage { return b.After.Usage })
 	var parts []string
 	for _, m := range measures {
-		before := slices.MaxFunc(all, func(a, b plans.Broker) int { return m.compare(a.Before.Usage, b.Before.Usage) }).Before
-		after := slices.MaxFunc(all, func(a, b plans.Broker) int { return m.compare(a.After.Usage, b.After.Usage) }).After
-		if m.value(before.Usage) != nil {
-			parts = append(parts, m.head+" "+arrow(m.text(before.Usage), m.text(after.Usage)))
+		before := slices.MaxFunc(usagesBefore, m.compare)
+		after := slices.MaxFunc(usagesAfter, m.compare)
+		if m.value(before) != nil {
+			parts = append(parts, m.head+" "+arrow(m.text(before), m.text(after)))
 		}
 	}
 	if len(parts) > 0 {
@@ -148,8 +156,9 @@ func (m measure) text(u state.Usage) string {
 	}
 	const roundsToZero, roundsToTen = 0.05, 9.95
 	mark := approximately(m.isTraffic && u.Approximate)
+	isLowRate := m.isTraffic && *v != 0 && *v < roundsToTen
 	switch {
-	case !m.isTraffic || *v == 0 || *v >= roundsToTen: // Only low rates need a decimal place.
+	case !isLowRate: // Only low rates need a decimal place.
 		return fmt.Sprintf("%s%.0f", mark, *v)
 	case *v < roundsToZero:
 		return "<0.1"
@@ -162,10 +171,13 @@ func (m measure) change(b plans.Broker) string {
 	return arrow(m.text(b.Before.Usage), m.text(b.After.Usage))
 }
 
-// approximately returns the prefix "~" for a figure that is an estimate, and "" otherwise.
-func approximately(isGuess bool) string {
-	if isGuess {
-		return "~"
+// estimateMark precedes a figure that is an estimate.
+const estimateMark = "~"
+
+// approximately returns estimateMark for a figure that is an estimate, and "" otherwise.
+func approximately(isEstimate bool) string {
+	if isEstimate {
+		return estimateMark
 	}
 	return ""
 }
@@ -247,15 +259,17 @@ func writeStatusBrokers(t *layout.Writer, all []status.Broker) {
 			average[i] += v / float64(len(all))
 		}
 	}
-	shown := highest(all, t.ShownCount(len(all), layout.FoldBrokers), func(b status.Broker) (deviation float64) {
+	largestDeviation := func(b status.Broker) (deviation float64) {
 		if !b.Alive {
 			return math.Inf(1)
 		}
 		for i, v := range loadFigures(b) {
-			deviation = max(deviation, math.Abs(v-average[i])/max(1, average[i]))
+			relativeDistance := math.Abs(v-average[i]) / max(1, average[i])
+			deviation = max(deviation, relativeDistance)
 		}
 		return deviation
-	})
+	}
+	shown := highest(all, t.ShownCount(len(all), layout.FoldBrokers), largestDeviation)
 	t.Table("  ", statusBrokerTable(shown))
 	writeFoldedBrokers(t, len(all)-len(shown), "closer to the average")
 	if lists.All(all, func(b status.Broker) bool { return b.NetworkIn == nil }) {
@@ -288,7 +302,7 @@ func usageNote(usages []state.Usage) string {
 	}
 	showsEstimate := func(u state.Usage) bool {
 		return slices.ContainsFunc(measures, func(m measure) bool {
-			return strings.HasPrefix(m.text(u), approximately(true))
+			return strings.HasPrefix(m.text(u), estimateMark)
 		})
 	}
 	return trafficNote(usages[known].Seconds, slices.ContainsFunc(usages, showsEstimate))

@@ -22,12 +22,12 @@ func Check(w io.Writer, r *check.Report, o layout.Options) error {
 		for _, f := range r.Warnings {
 			writeFinding(t, layout.Yellow, "Warning: ", f)
 		}
-		reasons := phrase.Count(len(r.Reasons), "problem")
 		writeLeaderChanges(t, r.Leaders)
 		if p := r.Busiest; p != nil && p.NetworkOut >= idleTraffic {
 			t.Wrapped("", fmt.Sprintf("The busiest would be broker %d, which would send %s.", p.Broker, perSecond(p.NetworkOut)))
 			t.Blank()
 		}
+		problems := phrase.Count(len(r.Reasons), "problem")
 		stops := len(r.Without) > 0
 		switch {
 		case r.Removable:
@@ -39,9 +39,9 @@ func Check(w io.Writer, r *check.Report, o layout.Options) error {
 		case r.OK:
 			t.Paragraph(layout.Green, "Healthy: every partition has a leader and accepts acks=all writes.")
 		case stops:
-			t.Paragraph(layout.BoldRed, "Not safe to restart "+phrase.Brokers(r.Without)+": "+reasons+".")
+			t.Paragraph(layout.BoldRed, "Not safe to restart "+phrase.Brokers(r.Without)+": "+problems+".")
 		default:
-			t.Paragraph(layout.BoldRed, "Not healthy: "+reasons+".")
+			t.Paragraph(layout.BoldRed, "Not healthy: "+problems+".")
 		}
 	})
 }

@@ -35,12 +35,12 @@ func Consumers(w io.Writer, d *consumers.Document, o layout.Options) error {
 		for _, n := range findings.Unread(d.Unread) {
 			writeNotice(t, n)
 		}
-		switch {
-		case len(d.Groups) > 0: // The groups follow below.
-		case d.Plan == "":
-			t.Line("No consumer groups found that ballast has permission to see.")
-		case len(d.Topics) > 0:
-			t.Line("The plan affects none of the consumer groups that ballast has permission to see.")
+		if len(d.Groups) == 0 {
+			if d.Plan == "" {
+				t.Line("No consumer groups found that ballast has permission to see.")
+			} else if len(d.Topics) > 0 {
+				t.Line("The plan affects none of the consumer groups that ballast has permission to see.")
+			}
 		}
 		for i := range d.Groups {
 			t.Blank()
@@ -73,14 +73,14 @@ func writeResized(t *layout.Writer, d *consumers.Document) {
 	default:
 		t.Line("The plan changes these partition counts:")
 	}
-	for _, x := range d.Topics {
+	for _, resized := range d.Topics {
 		switch {
-		case x.Before == 0:
-			t.Line("  %s: %d, new topic", quoteIfNeeded(x.Topic), x.After)
-		case x.After == 0:
-			t.Line("  %s: %d, deleted", quoteIfNeeded(x.Topic), x.Before)
+		case resized.Before == 0:
+			t.Line("  %s: %d, new topic", quoteIfNeeded(resized.Topic), resized.After)
+		case resized.After == 0:
+			t.Line("  %s: %d, deleted", quoteIfNeeded(resized.Topic), resized.Before)
 		default:
-			t.Line("  %s: %d -> %d", quoteIfNeeded(x.Topic), x.Before, x.After)
+			t.Line("  %s: %d -> %d", quoteIfNeeded(resized.Topic), resized.Before, resized.After)
 		}
 	}
 }
@@ -95,13 +95,17 @@ func writeGroup(t *layout.Writer, g *consumers.Group) {
 	if g.Error == "" {
 		parts = append(parts, phrase.Count(len(g.Members), "member"))
 	}
-	title := strings.TrimSuffix("Group "+strconv.Quote(g.Group)+": "+strings.Join(parts, ", "), ": ")
+	title := "Group " + strconv.Quote(g.Group)
+	if len(parts) > 0 {
+		title += ": " + strings.Join(parts, ", ")
+	}
 	t.Line("%s", t.Paint(layout.Bold, title))
 	if g.Error != "" {
 		t.Wrapped("  ", "Cannot read this group: "+g.Error+".")
 		return
 	}
-	if (g.Type == state.ShareGroup || g.Type == state.StreamsGroup) && len(g.Members) > 0 {
+	isShareOrStreams := g.Type == state.ShareGroup || g.Type == state.StreamsGroup
+	if isShareOrStreams && len(g.Members) > 0 {
 		writePresentMembers(t, g)
 	}
 	if len(g.Forecasts) == 0 && g.Now != nil {
@@ -138,11 +142,11 @@ func writeForecast(t *layout.Writer, g *consumers.Group, f *consumers.Forecast) 
 		colour = layout.Yellow
 	}
 	changes := NonEmpty(
+		english.Plural(len(f.Moved), "partition moves", "partitions move")+" to another member",
 		CountIfAny("%s", len(f.Added), "new partition"),
 		CountIfAny("%s removed", len(f.Gone), "partition"),
 	)
-	moves := english.Plural(len(f.Moved), "partition moves", "partitions move") + " to another member"
-	t.Painted(colour, "  ", "  ", strings.Join(append([]string{moves}, changes...), ", ")+".")
+	t.Painted(colour, "  ", "  ", strings.Join(changes, ", ")+".")
 	switch {
 	case len(f.Moved)+len(f.Added)+len(f.Gone) == 0:
 		t.Line("  No member is affected.")
@@ -214,26 +218,24 @@ var uuidEnd = regexp.MustCompile(`(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}$`)
 
 // partitionRanges describes a sorted list of partitions compactly, such as "orders 0-2,5; audit 1".
 func partitionRanges(t *layout.Writer, list []state.TopicPartition) string {
+	isNext := func(a, b state.TopicPartition) bool { return b.Topic == a.Topic && b.Partition == a.Partition+1 }
 	var parts []string
-	for i := 0; i < len(list); {
-		end := i + 1
-		for end < len(list) && list[end].Topic == list[i].Topic && list[end].Partition == list[end-1].Partition+1 {
-			end++
-		}
-		run := strconv.Itoa(int(list[i].Partition))
-		if end-i > 1 {
-			run += "-" + strconv.Itoa(int(list[end-1].Partition))
+	previousTopic := ""
+	for i, run := range splitIntoRuns(list, isNext) {
+		first, last := run[0], run[len(run)-1]
+		numbers := strconv.Itoa(int(first.Partition))
+		if len(run) > 1 {
+			numbers += "-" + strconv.Itoa(int(last.Partition))
 		}
 		switch {
 		case i == 0:
-			run = quoteIfNeeded(list[i].Topic) + " " + run
-		case list[i-1].Topic == list[i].Topic:
-			run = "," + run
+			parts = append(parts, quoteIfNeeded(first.Topic)+" "+numbers)
+		case first.Topic == previousTopic:
+			parts = append(parts, ","+numbers)
 		default:
-			run = "; " + quoteIfNeeded(list[i].Topic) + " " + run
+			parts = append(parts, "; "+quoteIfNeeded(first.Topic)+" "+numbers)
 		}
-		parts = append(parts, run)
-		i = end
+		previousTopic = first.Topic
 	}
 	if len(parts) > foldRanges && !t.Full {
 		parts = append(parts[:foldRanges], " …")

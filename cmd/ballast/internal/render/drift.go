@@ -110,7 +110,7 @@ func writeUndeclared(t *layout.Writer, topics []drift.UndeclaredTopic) {
 }
 
 // writeUndeclaredPrincipals writes the principals whose ACLs no block manages. Those with the widest access
-// come first. The list must not be empty, and either all or none of them must be vital.
+// come first. The list must not be empty, and the field Vital must be the same in all entries.
 func writeUndeclaredPrincipals(t *layout.Writer, list []drift.UndeclaredPrincipal) {
 	if list[0].Vital {
 		t.Line("Undeclared ACLs that you should keep, because brokers, ballast or applications may depend on them:")
@@ -134,7 +134,8 @@ func writeUndeclaredPrincipals(t *layout.Writer, list []drift.UndeclaredPrincipa
 // widestFirst orders ACLs so that ALLOW rules for the cluster or for all names come before the others.
 func widestFirst(a, b state.ACL) int {
 	rank := func(acl state.ACL) int {
-		if !acl.Deny && (acl.Kind == state.OnCluster || acl.Name == state.Wildcard) {
+		isWide := acl.Kind == state.OnCluster || acl.Name == state.Wildcard
+		if isWide && !acl.Deny {
 			return 0
 		}
 		return 1
@@ -180,17 +181,16 @@ func writeOpenChanges(t *layout.Writer, title string, open []drift.OpenChange) {
 
 // driftSummary returns the last line of a drift report.
 func driftSummary(r *drift.Report) string {
-	teams := english.PluralWord(len(r.BrokenTeams), "team", "") + " " + phrase.List("%s", r.BrokenTeams)
 	line := "No drift"
-	if r.Failed() {
-		line = "Drift is unknown"
-	} else if r.Errored {
-		line = "No drift found"
-	} else if len(r.Unread) > 0 {
-		line = "No drift in the parts that could be read"
-	}
-	if r.Drifted {
+	switch {
+	case r.Drifted:
 		line = "Drift: " + phrase.Count(len(r.Durable), "difference")
+	case r.Failed():
+		line = "Drift is unknown"
+	case r.Errored:
+		line = "No drift found"
+	case len(r.Unread) > 0:
+		line = "No drift in the parts that could be read"
 	}
 	if n := len(r.Blocked); n > 0 {
 		line += ", " + phrase.Count(n, "blocked change")
@@ -218,6 +218,7 @@ func driftSummary(r *drift.Report) string {
 	if r.Failed() {
 		line += " Because of the errors, ballast may have missed some differences."
 	} else if r.Errored {
+		teams := english.PluralWord(len(r.BrokenTeams), "team", "teams") + " " + phrase.List("%s", r.BrokenTeams)
 		line += " Because of errors in the files of " + teams + ", ballast may have missed some differences."
 	}
 	return line

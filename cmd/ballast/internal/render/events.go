@@ -93,16 +93,21 @@ func (v *Events) Event(e event.Event) {
 
 // admit reports whether an event gets a line, and counts it toward the limits of its kind.
 func (v *Events) admit(e event.Event) bool {
-	_, isImportant := eventColours[e.Kind]
-	switch {
-	case e.Kind == event.Progressed && !v.isProgressDue(e):
+	if e.Kind == event.Progressed {
+		if !v.isProgressDue(e) {
+			return false
+		}
+		v.lastProgress = e.At
+		v.lastProgressWritten = time.Now()
+	}
+	if _, isImportant := eventColours[e.Kind]; v.Quiet && !isImportant {
 		return false
-	case v.Quiet && !isImportant:
+	}
+	if e.Kind == event.ThrottleSet && !v.admitThrottle() {
 		return false
-	case e.Kind == event.ThrottleSet && !v.showsThrottle():
-		return false
-	case isRoutine(e):
-		return v.showsRoutine(e)
+	}
+	if isRoutine(e) {
+		return v.admitRoutine(e)
 	}
 	return true
 }
@@ -130,9 +135,9 @@ func isRoutine(e event.Event) bool {
 	return slices.Contains(routineKinds, e.Kind) && len(e.Partitions)+len(e.Throttles) > 0
 }
 
-// showsThrottle reports whether to write an event for a throttle that was set. Throttles change with every
+// admitThrottle records that a throttle was set, and reports whether to write that event. Throttles change with every
 // move and with the write delay, so a text log without -full shows only the first event.
-func (v *Events) showsThrottle() bool {
+func (v *Events) admitThrottle() bool {
 	isFirst := !v.throttled
 	v.throttled = true
 	return isFirst || v.JSON || v.Full
@@ -141,12 +146,12 @@ func (v *Events) showsThrottle() bool {
 // routineLines is how many routine events a text log shows. That is enough for a small run.
 const routineLines = 30
 
-// showsRoutine counts a routine event, and reports whether to write it.
-func (v *Events) showsRoutine(e event.Event) bool {
+// admitRoutine counts a routine event, and reports whether to write it.
+func (v *Events) admitRoutine(e event.Event) bool {
 	switch {
 	case v.JSON || v.Full:
 		return true
-	case v.Bar && e.Batch == nil:
+	case v.Bar && e.Batch == nil: // The bar sums up single moves, so only whole batches get a line.
 		return false
 	}
 	v.routine++
@@ -192,7 +197,8 @@ func (v *Events) describeGates(e event.Event) (message, blockers string) {
 	} else {
 		v.lastBlockers = blockers
 	}
-	if gates := lists.SortedUnique(lists.Map(e.Blockers, func(b event.Blocker) string { return b.Gate })); len(gates) > 0 {
+	gates := lists.SortedUnique(lists.Map(e.Blockers, func(b event.Blocker) string { return b.Gate }))
+	if len(gates) > 0 {
 		message += " at " + phrase.NounAndList("gate", "%s", gates)
 	}
 	waited, timeout := formatSeconds(int64(e.Waited)), formatSeconds(int64(e.Timeout))
@@ -201,14 +207,14 @@ func (v *Events) describeGates(e event.Event) (message, blockers string) {
 
 // writeBlockers writes each reason to wait once, with the partitions that it affects and the advice for it.
 func writeBlockers(t *layout.Writer, indent string, list []event.Blocker) {
-	advice := func(h event.Blocker) string { return diag.Text(h.Do, h.Remedies) }
-	reasons := lists.GroupBy(list, func(h event.Blocker) [2]string { return [2]string{h.Why, advice(h)} })
+	advice := func(b event.Blocker) string { return diag.Text(b.Do, b.Remedies) }
+	reasons := lists.GroupBy(list, func(b event.Blocker) [2]string { return [2]string{b.Why, advice(b)} })
 	n := t.ShownCount(len(reasons), layout.FoldItems)
 	for i, blockers := range reasons[:n] {
 		var names []string
-		for _, h := range blockers {
-			if h.Topic != "" {
-				names = append(names, partitionName(h.Topic, h.Partition))
+		for _, b := range blockers {
+			if b.Topic != "" {
+				names = append(names, partitionName(b.Topic, b.Partition))
 			}
 		}
 		line := blockers[0].Why
@@ -216,8 +222,9 @@ func writeBlockers(t *layout.Writer, indent string, list []event.Blocker) {
 			line = t.List(names) + ": " + line
 		}
 		t.Wrapped(indent, line)
-		if i+1 < n && advice(reasons[i+1][0]) == advice(blockers[0]) {
-			continue // Neighbours with the same advice get it once, below the last of them.
+		nextHasSameAdvice := i+1 < n && advice(reasons[i+1][0]) == advice(blockers[0])
+		if nextHasSameAdvice {
+			continue // The advice is written once, below the last reason that shares it.
 		}
 		if do := blockers[0].Do; do != "" {
 			t.Line("%s  %s", indent, do)
@@ -282,12 +289,7 @@ func (v *Events) isProgressDue(e event.Event) bool {
 	interval := max(5*time.Second, twentiethOfRun)
 	isDueInRun := v.lastProgress.IsZero() || e.At.Sub(v.lastProgress) >= interval
 	isDueForReader := time.Since(v.lastProgressWritten) >= 30*time.Second
-	if !isDueInRun && !isDueForReader {
-		return false
-	}
-	v.lastProgress = e.At
-	v.lastProgressWritten = time.Now()
-	return true
+	return isDueInRun || isDueForReader
 }
 
 // progressWords adds the time that is left to the message of a progress event.
@@ -323,6 +325,12 @@ func barWords(p *event.Progress, width int) string {
 	return words
 }
 
+// clampBarWidth returns the width of a progress bar for which the given number of columns is free.
+func clampBarWidth(free int) int {
+	const narrowest, widest = 10, 30
+	return max(narrowest, min(widest, free))
+}
+
 // moveBar updates the progress bar. The bar counts bytes if their total is known, and otherwise moves.
 func (v *Events) moveBar(e event.Event) {
 	p := e.Progress
@@ -335,9 +343,8 @@ func (v *Events) moveBar(e event.Event) {
 	if total <= 0 {
 		return
 	}
-	// On a narrow terminal, the bar shrinks to leave room for the text.
-	const narrowest, widest, roomForText = 10, 30, 120
-	barWidth := max(narrowest, min(widest, v.LineWidth()-roomForText))
+	const roomForText = 120
+	barWidth := clampBarWidth(v.LineWidth() - roomForText)
 	if v.bar == nil || v.bar.GetMax64() != total {
 		v.clear()
 		v.bar = progressbar.NewOptions64(total,

@@ -47,11 +47,11 @@ func Explanation(w io.Writer, e *planner.Explanation, o layout.Options) error {
 
 // writeExplained writes why one broker gets a replica, and why each other broker does not.
 func writeExplained(t *layout.Writer, r planner.ExplainedReplica) {
-	kept := "new"
+	origin := "new"
 	if r.Kept {
-		kept = "kept"
+		origin = "kept"
 	}
-	t.Line("%s", t.Paint(layout.Bold, fmt.Sprintf("Broker %d%s, %s", r.Broker, inRack(r.Rack), kept)))
+	t.Line("%s", t.Paint(layout.Bold, fmt.Sprintf("Broker %d%s, %s", r.Broker, inRack(r.Rack), origin)))
 	t.Wrapped("  ", r.Why)
 	n := t.ShownCount(len(r.Others), layout.FoldItems)
 	for _, a := range r.Others[:n] {

@@ -20,38 +20,47 @@ const idleTraffic = 100_000
 
 // failoverWords says how a plan changes the load of the busiest broker after a failure. It returns "" if the
 // load hardly changes, or if the cluster is idle. If the traffic is unknown, it counts leaders instead.
-func failoverWords(t *plans.FailoverImpact) string {
-	before, after := t.TrafficBefore, t.TrafficAfter
+func failoverWords(impact *plans.FailoverImpact) string {
+	before, after := impact.TrafficBefore, impact.TrafficAfter
 	if before == nil || after == nil {
-		// Changes of up to 5 % are not worth a line.
-		const noticeable = 0.05
-		if math.Abs(float64(t.MostLeadersAfter-t.MostLeadersBefore)) <= noticeable*float64(t.MostLeadersBefore) {
-			return ""
+		return failoverLeaderWords(impact.MostLeadersBefore, impact.MostLeadersAfter)
+	}
+	var cases []string
+	isNoticeable := false
+	addCase := func(failure string, peakBefore, peakAfter *state.Peak) {
+		from, to := perSecond(peakBefore.NetworkOut), perSecond(peakAfter.NetworkOut)
+		cases = append(cases, arrow(from, to)+" if "+failure)
+		isIdle := max(peakBefore.NetworkOut, peakAfter.NetworkOut) < idleTraffic
+		if from != to && !isIdle {
+			isNoticeable = true
 		}
-		return fmt.Sprintf("After the worst broker failure, the busiest broker would lead %s (%d without this plan)",
-			phrase.Count(t.MostLeadersAfter, "partition"), t.MostLeadersBefore)
 	}
-	changes := false
-	change := func(before, after *state.Peak) string {
-		was, is := perSecond(before.NetworkOut), perSecond(after.NetworkOut)
-		isIdle := max(before.NetworkOut, after.NetworkOut) < idleTraffic
-		changes = changes || (was != is && !isIdle)
-		return arrow(was, is)
-	}
-	cases := []string{change(before.Broker, after.Broker) + " if a broker fails"}
+	addCase("a broker fails", before.Broker, after.Broker)
 	if before.Rack != nil && after.Rack != nil {
-		cases = append(cases, change(before.Rack, after.Rack)+" if a rack fails")
+		addCase("a rack fails", before.Rack, after.Rack)
 	}
 	if before.Site != nil && after.Site != nil {
-		cases = append(cases, change(before.Site, after.Site)+" if a site fails")
+		addCase("a site fails", before.Site, after.Site)
 	}
-	if !changes {
+	if !isNoticeable {
 		return ""
 	}
 	if last := len(cases) - 1; last > 0 {
 		cases[last] = "and " + cases[last]
 	}
 	return "Outgoing traffic of the busiest broker, before and after: " + strings.Join(cases, ", ")
+}
+
+// failoverLeaderWords says how many partitions the busiest broker would lead after a failure, without and with a plan.
+// It returns "" if the number hardly changes.
+func failoverLeaderWords(before, after int) string {
+	const negligibleShare = 0.05
+	change := math.Abs(float64(after - before))
+	if change <= negligibleShare*float64(before) {
+		return ""
+	}
+	return fmt.Sprintf("After the worst broker failure, the busiest broker would lead %s (%d without this plan)",
+		phrase.Count(after, "partition"), before)
 }
 
 // failoverTable returns a table with the worst failure of a broker, a rack and a site. It returns no table if

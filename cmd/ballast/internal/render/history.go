@@ -31,8 +31,8 @@ var resultColours = map[journal.Result]layout.Style{
 	journal.Aborted:    layout.Red,
 }
 
-// hashTail matches a long hash, and captures its first 12 digits, which are the usual short form.
-var hashTail = regexp.MustCompile(`([0-9a-f]{12})[0-9a-f]{28,}`)
+// longHash matches a long hash, and captures its first 12 digits, which are the usual short form.
+var longHash = regexp.MustCompile(`([0-9a-f]{12})[0-9a-f]{28,}`)
 
 func writeRun(t *layout.Writer, r journal.Run) {
 	result := string(r.Result)
@@ -53,7 +53,7 @@ func writeRun(t *layout.Writer, r journal.Run) {
 		source = "commit " + r.Commit + ", " + source
 	}
 	if !t.Full {
-		source = hashTail.ReplaceAllString(source, "$1")
+		source = longHash.ReplaceAllString(source, "$1")
 	}
 	t.Wrapped("  from:    ", source)
 	if n := len(r.Plan.Addresses); n > 0 {

@@ -3,6 +3,7 @@ package render
 import (
 	"cmp"
 	"fmt"
+	"math"
 	"slices"
 
 	"ballast/cmd/ballast/internal/render/layout"
@@ -55,7 +56,8 @@ func planLogDirs(p *plans.Plan) []layout.TitledTable {
 func brokersWithChangedLogDirs(p *plans.Plan) []plans.Broker {
 	changedBytes := func(b plans.Broker) (bytes int64) {
 		for _, d := range b.LogDirs {
-			bytes += max(d.UsedAfter-d.UsedBefore, d.UsedBefore-d.UsedAfter)
+			growth := d.UsedAfter - d.UsedBefore
+			bytes += max(growth, -growth)
 		}
 		return bytes
 	}
@@ -92,6 +94,7 @@ type brokerDir struct {
 	status.LogDir
 }
 
+// used returns the used and the total bytes of the disk. Both are 0 if either is unknown.
 func (d brokerDir) used() (used, total int64) {
 	if d.TotalBytes == nil || d.UsableBytes == nil {
 		return 0, 0
@@ -99,11 +102,10 @@ func (d brokerDir) used() (used, total int64) {
 	return *d.TotalBytes - *d.UsableBytes, *d.TotalBytes
 }
 
-// fullness returns the used fraction of the disk, for sorting. It returns 2 for a failed log dir, so that it
-// sorts as the fullest.
+// fullness returns the used fraction of the disk, for sorting. A failed log dir sorts as the fullest.
 func (d brokerDir) fullness() float64 {
 	if d.Offline {
-		return 2
+		return math.Inf(1)
 	}
 	used, total := d.used()
 	return float64(used) / float64(max(1, total))

@@ -64,14 +64,15 @@ type changeLine struct {
 }
 
 // keyLines returns a line for each setting that a pull request changes. Each line begins with "+", "-", "~"
-// or "!". A long list is cut. Changes that revoke access, delete data or conflict come first, and are never
+// or "!". A long list is cut. The risky changes (see isLowRisk) must come first in keys, so that they are never
 // cut off.
 func keyLines(o layout.Options, keys []plans.KeyChange) []changeLine {
 	var lines []changeLine
 	left := len(keys)
 	for i, alike := range groupAlike(o, keys) {
 		k := alike[0]
-		if isQuiet(&k) && i >= layout.FoldTopics && !o.Full {
+		isPastLimit := i >= layout.FoldTopics && !o.Full
+		if isPastLimit && isLowRisk(&k) {
 			return append(lines, changeLine{text: "  … and " + more(left, "change")})
 		}
 		left -= len(alike)
@@ -95,33 +96,34 @@ func keyLines(o layout.Options, keys []plans.KeyChange) []changeLine {
 	return lines
 }
 
-// isQuiet reports whether a change has a low risk: it revokes nothing, deletes nothing and has no conflict.
-func isQuiet(k *plans.KeyChange) bool { return !k.Revokes() && k.Loss == "" && k.Conflict == "" }
+// isLowRisk reports whether a change has a low risk: it revokes nothing, deletes nothing and has no conflict.
+func isLowRisk(k *plans.KeyChange) bool { return !k.Revokes() && k.Loss == "" && k.Conflict == "" }
 
 func topicOfKey(k plans.KeyChange) string {
 	name, _ := k.Address.Topic()
 	return name
 }
 
-// groupAlike returns the keys for each line. Keys share a line if many topics have the same low-risk change (see
-// isQuiet), as after an edit of a defaults block.
+// groupAlike splits the keys into lines. Keys share a line if many topics have the same low-risk change (see
+// isLowRisk), as after an edit of a defaults block.
 func groupAlike(o layout.Options, keys []plans.KeyChange) [][]plans.KeyChange {
 	const minShared = 6
-	withoutTopic := func(k plans.KeyChange) plans.KeyChange {
+	// generalized drops the topic from a key that can share a line. The same change of two topics then has one key.
+	generalized := func(k plans.KeyChange) plans.KeyChange {
 		_, isTopic := k.Address.Topic()
 		isTopicSetting := isTopic && k.Field != plans.FieldExists
-		if isTopicSetting && isQuiet(&k) && !o.Full {
+		if isTopicSetting && isLowRisk(&k) && !o.Full {
 			k.Address = ""
 		}
 		return k
 	}
 	count := map[plans.KeyChange]int{}
 	for _, k := range keys {
-		count[withoutTopic(k)]++
+		count[generalized(k)]++
 	}
 	return lists.GroupBy(keys, func(k plans.KeyChange) plans.KeyChange {
-		if count[withoutTopic(k)] >= minShared {
-			return withoutTopic(k)
+		if count[generalized(k)] >= minShared {
+			return generalized(k)
 		}
 		return k
 	})

@@ -17,8 +17,9 @@ import (
 
 // allNotices returns the diagnostics of a plan, the most severe first.
 func allNotices(p *plans.Plan) []diag.Diagnostic {
-	byRank := func(a, b diag.Diagnostic) int { return cmp.Compare(noticeRank(a), noticeRank(b)) }
-	return slices.SortedStableFunc(slices.Values(p.Diagnostics), byRank)
+	return slices.SortedStableFunc(slices.Values(p.Diagnostics), func(a, b diag.Diagnostic) int {
+		return cmp.Or(cmp.Compare(labelRank(a), labelRank(b)), cmp.Compare(rankWithinLabel(a), rankWithinLabel(b)))
+	})
 }
 
 // noticesByTopic returns the diagnostics of a plan for each topic.
@@ -33,23 +34,23 @@ func noticesByTopic(p *plans.Plan) map[string][]diag.Diagnostic {
 // notices is like allNotices, but merges the notices that differ only in their topic.
 func notices(p *plans.Plan) []diag.Diagnostic { return MergeSimilar(allNotices(p)) }
 
-// noticeRank returns the position of a notice in the sort order. Among notices with the same label, an incomplete
-// repair comes first, and then the notices that describe a change.
-func noticeRank(d diag.Diagnostic) int {
+// labelRank orders notices by their label, such as "Error". Lower ranks come first.
+func labelRank(d diag.Diagnostic) int { return slices.Index(noticeWords, noticeWord(d)) }
+
+// rankWithinLabel orders the notices that have the same label. Lower ranks come first.
+func rankWithinLabel(d diag.Diagnostic) int {
 	const (
 		incompleteRepair = iota
 		describesChange
 		other
-		ranksPerLabel
 	)
-	rank := other
 	switch {
 	case d.Code == plans.RepairIncomplete:
-		rank = incompleteRepair
+		return incompleteRepair
 	case d.Effect != "":
-		rank = describesChange
+		return describesChange
 	}
-	return ranksPerLabel*slices.Index(noticeWords, noticeWord(d)) + rank
+	return other
 }
 
 // severityClass returns "error", "loss" or "warning" for a notice. The HTML page uses the result as a CSS
@@ -68,10 +69,15 @@ func severityClass(d diag.Diagnostic) string {
 var noticeWords = []string{"Error", "Deletes data", "Affects clients", "Warning"}
 
 func noticeWord(d diag.Diagnostic) string {
-	if severityClass(d) == "warning" && d.Kind() == diag.Clients {
+	switch {
+	case d.Severity == diag.SeverityError:
+		return "Error"
+	case d.Kind() == diag.Loss:
+		return "Deletes data"
+	case d.Kind() == diag.Clients:
 		return "Affects clients"
 	}
-	return map[string]string{"error": "Error", "loss": "Deletes data", "warning": "Warning"}[severityClass(d)]
+	return "Warning"
 }
 
 // MergeSimilar returns one diagnostic for each group of similar ones. Its detail names the other topics.

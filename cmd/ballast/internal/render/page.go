@@ -83,11 +83,11 @@ type pageData struct {
 	// Words has the descriptions of partitions. Many partitions share one, so they refer to it by index.
 	Words []string `json:"words"`
 
-	// words maps a description to its index in Words.
-	words   map[string]int
-	brokers map[state.BrokerID]*pageBroker
-	// flows is an index of the slice Flows by source, target and kind. The count N of a key is always zero.
-	flows map[flow]*flow
+	// wordsIndex maps a description to its index in Words.
+	wordsIndex map[string]int
+	brokers    map[state.BrokerID]*pageBroker
+	// flowIndex finds an entry of Flows by its fields From, To and Copy. In a key, the field N is zero.
+	flowIndex map[flow]*flow
 }
 
 // newPageData returns page data that has only the brokers, sorted by site and rack.
@@ -96,13 +96,13 @@ func newPageData(brokers []pageBroker) *pageData {
 		return cmp.Or(strings.Compare(a.Site, b.Site), strings.Compare(a.Rack, b.Rack), cmp.Compare(a.ID, b.ID))
 	})
 	d := &pageData{
-		Brokers: state.NotNil(brokers),
-		Flows:   []*flow{},
-		Topics:  []pageTopic{},
-		Words:   []string{},
-		words:   map[string]int{},
-		brokers: map[state.BrokerID]*pageBroker{},
-		flows:   map[flow]*flow{},
+		Brokers:    state.NotNil(brokers),
+		Flows:      []*flow{},
+		Topics:     []pageTopic{},
+		Words:      []string{},
+		wordsIndex: map[string]int{},
+		brokers:    map[state.BrokerID]*pageBroker{},
+		flowIndex:  map[flow]*flow{},
 	}
 	for i := range brokers {
 		d.brokers[brokers[i].ID] = &brokers[i]
@@ -112,11 +112,11 @@ func newPageData(brokers []pageBroker) *pageData {
 
 // intern returns the index of a description in Words, and adds it if it is new.
 func (d *pageData) intern(words string) int {
-	if _, ok := d.words[words]; !ok {
-		d.words[words] = len(d.Words)
+	if _, ok := d.wordsIndex[words]; !ok {
+		d.wordsIndex[words] = len(d.Words)
 		d.Words = append(d.Words, words)
 	}
-	return d.words[words]
+	return d.wordsIndex[words]
 }
 
 // figures is an amount of load: bytes, replicas and leaders.
@@ -204,10 +204,10 @@ func (p pagePartition) MarshalJSON() ([]byte, error) {
 func (d *pageData) addAssignment(a plans.Assignment) {
 	if len(a.Before) == 0 {
 		for i, b := range a.After {
-			if at := d.brokers[b]; at != nil {
-				at.Created[replicasAt]++
+			if broker := d.brokers[b]; broker != nil {
+				broker.Created[replicasAt]++
 				if i == 0 {
-					at.Created[leadersAt]++
+					broker.Created[leadersAt]++
 				}
 			}
 		}
@@ -261,10 +261,10 @@ func (d *pageData) addFlow(ends flow, n figures) {
 	if d.brokers[ends.From] == nil || d.brokers[ends.To] == nil {
 		return
 	}
-	f := d.flows[ends]
+	f := d.flowIndex[ends]
 	if f == nil {
 		f = &flow{From: ends.From, To: ends.To, Copy: ends.Copy}
-		d.flows[ends] = f
+		d.flowIndex[ends] = f
 		d.Flows = append(d.Flows, f)
 	}
 	for i := range n {

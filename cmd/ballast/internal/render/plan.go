@@ -62,11 +62,12 @@ const largestTopics = 5
 // groupChanges groups similar changes. The list must come from sortedChanges. Each of the topics that copy
 // most gets a group of its own.
 func groupChanges(sorted []plans.Change) [][]plans.Change {
-	single := 0
+	shownAlone := 0
 	return lists.GroupBy(sorted, func(c plans.Change) string {
-		if single < largestTopics && copiedBytes(c.Assignments) > 0 {
-			single++
-			return strconv.Itoa(single)
+		if shownAlone < largestTopics && copiedBytes(c.Assignments) > 0 {
+			shownAlone++
+			uniqueKey := strconv.Itoa(shownAlone)
+			return uniqueKey
 		}
 		return similarityKey(c)
 	})
@@ -139,13 +140,16 @@ func similarityKey(c plans.Change) string {
 	if slices.ContainsFunc(c.Assignments, func(a plans.Assignment) bool { return a.Copies() > 0 }) {
 		return fmt.Sprint(c.Action, valueWords(c), "copies")
 	}
-	var n plans.Summary
-	n.Add(c.Edits())
-	return fmt.Sprint(c.Action, valueWords(c), n.ReplicasRemoved > 0, n.LeadersMoved > 0)
+	var counts plans.Summary
+	counts.Add(c.Edits())
+	removesReplicas := counts.ReplicasRemoved > 0
+	movesLeaders := counts.LeadersMoved > 0
+	return fmt.Sprint(c.Action, valueWords(c), removesReplicas, movesLeaders)
 }
 
-// namesWithSizes returns the names of the topics of similar changes, each with the size of its copies. If
-// they copy nothing, it shortens runs of numbered names instead. The function mark formats each name.
+// namesWithSizes returns the names of the topics of similar changes, each with the size of its copies. There are
+// no sizes for a single topic, or if the topics copy nothing. Runs of numbered names are then shortened. The function
+// mark formats each name.
 func namesWithSizes(alike []plans.Change, mark func(name string) string) []string {
 	names := make([]string, len(alike))
 	for i, c := range alike {
@@ -229,7 +233,8 @@ func numberChange(action plans.Action, n *plans.BeforeAfter) string {
 // valueWords describes each setting that a change sets.
 func valueWords(c plans.Change) (parts []string) {
 	for _, s := range changedSettings(c) {
-		parts = append(parts, s[0]+" "+s[1])
+		name, change := s[0], s[1]
+		parts = append(parts, name+" "+change)
 	}
 	return parts
 }

@@ -15,8 +15,11 @@ import (
 
 // accessList has the ACL changes of one principal that all have the same effect, such as a loss of access.
 type accessList struct {
-	who   string
-	verb  string
+	// who names the principal.
+	who string
+	// verb is the effect, such as "will lose these ACLs".
+	verb string
+	// place is the position of the principal's block, as " (FILE:LINE)", or "".
 	place string
 	acls  []state.ACL
 }
@@ -31,12 +34,12 @@ func accessLists(p *plans.Plan) (revocations, grants []accessList) {
 				*lists = append(*lists, accessList{who: who, verb: verb, place: place, acls: acls})
 			}
 		}
-		lost, undenied := plans.SplitDenials(c.Revocations)
-		granted, denied := plans.SplitDenials(c.Grants)
+		lost, removedDenials := plans.SplitDenials(c.Revocations)
+		granted, addedDenials := plans.SplitDenials(c.Grants)
 		add(&revocations, "will lose these ACLs", lost)
-		add(&revocations, "will be restricted by these rules", denied)
+		add(&revocations, "will be restricted by these rules", addedDenials)
 		add(&grants, "will get these ACLs", granted)
-		add(&grants, "will get wider access, because the plan removes these rules", undenied)
+		add(&grants, "will get wider access, because the plan removes these rules", removedDenials)
 	}
 	return revocations, grants
 }
@@ -44,10 +47,10 @@ func accessLists(p *plans.Plan) (revocations, grants []accessList) {
 // accessWork counts the changed ACLs for a summary: "revokes 2 ACLs".
 func accessWork(p *plans.Plan) []string {
 	grants, revocations := plans.ChangedACLs(p.Access)
-	lost, undenied := plans.SplitDenials(revocations)
-	granted, denied := plans.SplitDenials(grants)
-	return NonEmpty(CountIfAny("revokes %s", len(lost), "ACL"), CountIfAny("adds %s", len(denied), "DENY rule"),
-		CountIfAny("grants %s", len(granted), "ACL"), CountIfAny("removes %s", len(undenied), "DENY rule"))
+	lost, removedDenials := plans.SplitDenials(revocations)
+	granted, addedDenials := plans.SplitDenials(grants)
+	return NonEmpty(CountIfAny("revokes %s", len(lost), "ACL"), CountIfAny("adds %s", len(addedDenials), "DENY rule"),
+		CountIfAny("grants %s", len(granted), "ACL"), CountIfAny("removes %s", len(removedDenials), "DENY rule"))
 }
 
 func revokesAccess(p *plans.Plan) bool {
@@ -63,14 +66,11 @@ func writeRevocations(t *layout.Writer, p *plans.Plan) {
 	}
 }
 
-// withoutListed leaves out the ACLs that the pull request comment already lists under "This merge
-// changes".
+// withoutListed drops a list if the pull request comment already shows all of its ACLs under "This merge changes".
+// Lists of DENY rules are always kept.
 func withoutListed(all []accessList, shown map[plans.Key]bool) []accessList {
-	return lists.Filter(all, func(list accessList) bool {
-		return slices.ContainsFunc(list.acls, func(acl state.ACL) bool {
-			return acl.Deny || !shown[plans.ACLKey(acl)]
-		})
-	})
+	needsLine := func(acl state.ACL) bool { return acl.Deny || !shown[plans.ACLKey(acl)] }
+	return lists.Filter(all, func(list accessList) bool { return slices.ContainsFunc(list.acls, needsLine) })
 }
 
 // writeAccess writes lists of ACLs. It never shortens them, because one ACL can open or close the whole
@@ -87,20 +87,20 @@ func writeAccess(t *layout.Writer, lists []accessList, sign layout.Raw) {
 
 // access writes the first few lists of ACLs. The rest appear in the details at the end of the pull request
 // comment.
-func (b *markdown) access(verb string, lists []accessList) {
+func (b *markdown) access(label string, lists []accessList) {
 	if len(lists) == 0 {
 		return
 	}
 	for i, list := range lists {
 		if i == markdownGroups || b.Len() > markdownHeadBytes {
-			b.line("- **%s** %s in the details", verb, more(len(lists)-i, "principal"))
+			b.line("- **%s** %s in the details", label, more(len(lists)-i, "principal"))
 			break
 		}
 		acls := truncateMessage(phrase.List("%s", list.acls))
 		if list.acls[0].Deny {
 			b.line("- **%s** %s: %s", truncateMessage(list.who), list.verb, acls)
 		} else {
-			b.line("- **%s** %s: %s", verb, truncateMessage(list.who), acls)
+			b.line("- **%s** %s: %s", label, truncateMessage(list.who), acls)
 		}
 	}
 	b.line("")

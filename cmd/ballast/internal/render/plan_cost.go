@@ -29,7 +29,7 @@ func costFacts(p *plans.Plan, isFull bool) (out []layout.Fact) {
 		return nil
 	}
 	add := func(label, text string) { out = append(out, layout.Fact{Label: label, Text: text}) }
-	// An empty plan has no changes that would explain its steps.
+	// A plan can have steps without changes, for instance to finish moves. Its steps are always shown.
 	if isFull || p.Empty() {
 		add("Steps", stepsWords(withoutConfirmations(p.Steps)))
 	}
@@ -58,14 +58,17 @@ func costFacts(p *plans.Plan, isFull bool) (out []layout.Fact) {
 	if gates := p.Gates(); len(gates) > 0 {
 		add("Gates", gateWords(gates, p.Apply))
 	}
-	if e := p.Estimate; e.Bytes > 0 || e.UnknownSizes > 0 || e.Seconds >= longPlanSeconds {
-		add("Time", timeWords(e, p.Apply))
+	estimate := p.Estimate
+	mayCopyData := estimate.Bytes > 0 || estimate.UnknownSizes > 0
+	isLong := estimate.Seconds >= longPlanSeconds
+	if mayCopyData || isLong {
+		add("Time", timeWords(estimate, p.Apply))
 	}
-	if e := p.Estimate; e.Seconds >= longPlanSeconds && e.LimitedBy != "" {
-		add("Limit", limitWords(e.LimitedBy, p.Apply))
+	if isLong && estimate.LimitedBy != "" {
+		add("Limit", limitWords(estimate.LimitedBy, p.Apply))
 	}
-	if e := p.Estimate; e.Unwritable > 0 {
-		add("Writes", writableWords(e))
+	if estimate.Unwritable > 0 {
+		add("Writes", writableWords(estimate))
 	}
 	changesFailover := p.Failover != nil && (p.MovesReplicasOrLeaders() || reorderings(p) > 0)
 	if changesFailover && (isFull || concernsBrokers(p)) {
@@ -107,7 +110,8 @@ func handoverWords(p *plans.Plan) string {
 		for i := range c.Assignments {
 			if a := &c.Assignments[i]; a.Handover && a.Interim != nil {
 				early++
-				if a.Interim[0] != a.LeaderAfter {
+				leaderDuringCopy := a.Interim[0]
+				if leaderDuringCopy != a.LeaderAfter {
 					twice++
 				}
 			}
@@ -136,7 +140,8 @@ func lowerBoundWords(a plans.BoundedCount) string {
 	return ""
 }
 
-// withoutConfirmations leaves out the moves and elections that only confirm the result of a demotion.
+// withoutConfirmations leaves out the moves and elections that only confirm the result of a demotion. For example,
+// if a demotion reorders [1 2 3] to [2 3 1], a later step with the target [2 3 1] has nothing left to do.
 func withoutConfirmations(steps []plans.Step) (out []plans.Step) {
 	demoted := map[state.TopicPartition][]state.BrokerID{}
 	for _, s := range steps {
@@ -215,12 +220,13 @@ func countSubjects(alike []plans.Step) string {
 	}
 	kind := alike[0].Kind
 	noun, _ := subjectOf(alike[0])
+	hasNoLabel := names[""]
 	switch {
 	case kind == plans.Reassign, kind == plans.ElectLeaders, kind == plans.Demote:
 		return phrase.Count(moves, "partition")
 	case kind == plans.MoveLogDir:
 		return phrase.Count(moves, "replica")
-	case kind == plans.SetValues && names[""]: // A block without a label exists only once, so it needs no count.
+	case kind == plans.SetValues && hasNoLabel: // A block without a label exists only once, so it needs no count.
 		return noun
 	}
 	return phrase.Count(len(names), noun)
@@ -236,7 +242,8 @@ func subjectOf(s plans.Step) (noun, name string) {
 	if g, ok := s.Address.Grantee(); ok {
 		return "principal", g.Principal
 	}
-	noun, name, _ = strings.Cut(string(cmp.Or(s.Address, plans.TopicAddress(s.Topic))), ".")
+	address := cmp.Or(s.Address, plans.TopicAddress(s.Topic))
+	noun, name, _ = strings.Cut(string(address), ".")
 	return noun, name
 }
 
@@ -261,11 +268,10 @@ func timeWords(e plans.Estimate, a config.Apply) string {
 		s = fmt.Sprintf("at least %s (the sizes of %s are not known)",
 			formatSeconds(e.Seconds), phrase.Count(e.UnknownSizes, "partition"))
 	}
-	switch {
-	case e.Bytes == 0: // Nothing is copied, so the rate does not matter.
-	case a.BytesPerSecond > 0:
+	copiesData := e.Bytes != 0
+	if copiesData && a.BytesPerSecond > 0 {
 		s += " at " + perSecond(a.BytesPerSecond) + " per broker"
-	default:
+	} else if copiesData {
 		s += " without a throttle, if each broker copies " + perSecond(schedule.Unthrottled)
 	}
 	if e.BottleneckBroker != nil {
@@ -365,6 +371,7 @@ func negligibleMeasures(b *plans.Balance) (names []string) {
 		return nil
 	}
 	for _, m := range b.Measures {
+		// If nothing has stopped the balancing, then the rest was too small to move.
 		if m.AfterPercent > b.TolerancePercent && m.Obstacle == "" {
 			names = append(names, m.Measure.Words())
 		}

@@ -13,13 +13,14 @@ import (
 
 // This file says in one line which broker gains most from a plan, in data, disk use, traffic or leaders.
 
-// A gain is worth a line from these sizes on.
+// A gain is notable, and gets a line, if it reaches these limits.
 const (
+	// notableDiskPoints is the number of percentage points by which disk use must rise.
 	notableDiskPoints = 5
 	// notableShare is the fraction by which data, traffic or leaders must rise.
 	notableShare = 0.25
 
-	// Smaller amounts are trivial, however little the broker had before.
+	// The rise must also reach these absolute amounts, however little the broker had before.
 	notableBytes          = 1e9
 	notableBytesPerSecond = 1e6
 	notableLeaders        = 4
@@ -58,12 +59,14 @@ func gainWords(p *plans.Plan) string {
 // gainsOf returns the gain of each broker.
 func gainsOf(brokers []plans.Broker) []gain {
 	data := newQuantity(brokers, notableBytes, func(l plans.Load) int64 { return l.Bytes })
-	in := newQuantity(brokers, notableBytesPerSecond, func(l plans.Load) int64 { return valueOr(l.NetworkIn, -1) })
-	out := newQuantity(brokers, notableBytesPerSecond, func(l plans.Load) int64 { return valueOr(l.NetworkOut, -1) })
+	in := newQuantity(brokers, notableBytesPerSecond,
+		func(l plans.Load) int64 { return valueOr(l.NetworkIn, unknownAmount) })
+	out := newQuantity(brokers, notableBytesPerSecond,
+		func(l plans.Load) int64 { return valueOr(l.NetworkOut, unknownAmount) })
 	leaders := newQuantity(brokers, notableLeaders, func(l plans.Load) int64 { return int64(l.Leaders) })
 	return lists.Map(brokers, func(b plans.Broker) gain {
 		var parts []string
-		// The bytes and the share of the disk explain each other, so either one brings the other along.
+		// The bytes and the share of the disk explain each other, so both are shown if either is notable.
 		if data.weight(b) > 0 || diskWeight(b) > 0 {
 			parts = NonEmpty(dataChange(b), diskChange(b))
 		}
@@ -83,9 +86,12 @@ func gainsOf(brokers []plans.Broker) []gain {
 	})
 }
 
+// unknownAmount stands for traffic that was not measured.
+const unknownAmount = -1
+
 // quantity is something that brokers have more or less of, such as leaders.
 type quantity struct {
-	// of returns a broker's amount, or -1 if it is unknown.
+	// of returns a broker's amount, or unknownAmount.
 	of func(plans.Load) int64
 	// notable is the smallest rise that is not trivial.
 	notable float64
@@ -96,29 +102,40 @@ type quantity struct {
 func newQuantity(brokers []plans.Broker, notable float64, of func(plans.Load) int64) quantity {
 	q := quantity{of: of, notable: notable}
 	for i := range brokers {
-		q.mean += float64(max(0, of(brokers[i].Before))) / float64(len(brokers))
+		if amount := of(brokers[i].Before); amount > 0 {
+			q.mean += float64(amount) / float64(len(brokers))
+		}
 	}
 	return q
 }
 
-// weight returns a broker's rise in units of notableShare, or 0 if the rise is not notable. A broker that had less
-// than the mean is measured against the mean. Otherwise an empty broker would outweigh a disk that fills up.
+// weight returns a broker's rise in units of notableShare, or 0 if the rise is not notable. For example, a rise from
+// 100 to 150 GB is 50 %, and has the weight 2.
 func (q quantity) weight(b plans.Broker) float64 {
 	before := float64(q.of(b.Before))
 	rise := float64(q.of(b.After)) - before
-	if before < 0 || rise < max(q.notable, notableShare*before) {
+	isKnown := before >= 0
+	isNotable := rise >= q.notable && rise >= notableShare*before
+	if !isKnown || !isNotable {
 		return 0
 	}
-	return rise / (notableShare * max(before, q.mean, q.notable))
+	// A broker that had little is measured against the mean instead. Otherwise an empty broker would rise by a huge
+	// share, and outweigh a disk that fills up.
+	base := max(before, q.mean, q.notable)
+	return rise / (notableShare * base)
 }
 
 // diskWeight returns the rise of a broker's disk use in units of notableDiskPoints, or 0 if it is smaller or unknown.
 func diskWeight(b plans.Broker) float64 {
 	before, after := b.Before.DiskPercent, b.After.DiskPercent
-	if before == nil || after == nil || *after-*before < notableDiskPoints {
+	if before == nil || after == nil {
 		return 0
 	}
-	return (*after - *before) / notableDiskPoints
+	rise := *after - *before
+	if rise < notableDiskPoints {
+		return 0
+	}
+	return rise / notableDiskPoints
 }
 
 // dataChange returns words such as "29 -> 59 GB", or "" if the broker's data does not rise visibly.

@@ -26,7 +26,8 @@ func HTML(w io.Writer, p *plans.Plan) error {
 	if len(v.Notices) > 0 {
 		v.Tone = severityClass(v.Notices[0])
 	}
-	if (revokesAccess(p) || valuesLoseData(p)) && !p.Errored {
+	losesAccessOrData := revokesAccess(p) || valuesLoseData(p)
+	if losesAccessOrData && !p.Errored {
 		v.Tone = "loss"
 	}
 	v.Tables = slices.Concat(keyTable(p), valueTable(p), planLogDirs(p), planSiteTable(p))

@@ -51,7 +51,8 @@ func Markdown(w io.Writer, p *plans.Plan, now time.Time) error {
 		b.overview(p)
 	}
 	if words := gainWords(p); words != "" {
-		// The words have no names from the files or the cluster. But two signs of estimates would strike out a figure.
+		// The words contain no untrusted names, so only "~" needs escaping. It marks an estimate, but Markdown strikes
+		// out the text between two tildes.
 		b.line("**Brokers:** %s\n", layout.Raw(strings.ReplaceAll(words, "~", `\~`)))
 	}
 	b.notices(diag.Group(allNotices(p)))
@@ -122,7 +123,8 @@ func (b *markdown) notices(list []diag.Similar) {
 			break
 		}
 		title := d.Summary + sourceSuffix(d.File, d.Line) + codeSuffix(d.Diagnostic)
-		text := truncateTo(maxMessageLength*len(d.Codes()), title+". "+d.FullDetail())
+		maxLength := maxMessageLength * len(d.Codes()) // A combined notice has one message per code.
+		text := truncateTo(maxLength, title+". "+d.FullDetail())
 		if len(d.Others) > 0 {
 			text += "\n" + truncateMessage(othersSentence(d))
 		}
@@ -148,7 +150,8 @@ func (b *markdown) overview(p *plans.Plan) {
 			b.line("|  | %s | in the details |", moreTopics(slices.Concat(groups[i:]...)))
 			break
 		}
-		names := namesWithSizes(g, func(name string) string { return string(layout.Code(shorten(name, 100))) })
+		asCode := func(name string) string { return string(layout.Code(shorten(name, 100))) }
+		names := namesWithSizes(g, asCode)
 		topics := layout.Raw(layout.Options{}.List(names))
 		b.line("| %s | %s | %s |", verbs[g[0].Action], topics, truncateMessage(changeWords(g...)))
 	}

@@ -61,8 +61,10 @@ func blockDiff(blocks []config.BlockChange) []string {
 	differ := diffmatchpatch.New()
 	var out []string
 	for _, b := range blocks {
+		// The library compares characters. To compare lines, it encodes each line as one rune, and decodes the result.
 		before, after, lines := differ.DiffLinesToRunes(b.Before, b.After)
-		for _, part := range differ.DiffCharsToLines(differ.DiffMainRunes(before, after, false), lines) {
+		encodedDiff := differ.DiffMainRunes(before, after, false)
+		for _, part := range differ.DiffCharsToLines(encodedDiff, lines) {
 			for line := range strings.Lines(part.Text) {
 				line = phrase.OneLine(strings.TrimSuffix(line, "\n"))
 				out = append(out, signs[part.Type]+runewidth.Truncate(line, maxDiffLine, " … (cut for length)"))
@@ -106,8 +108,9 @@ func planTitle(p *plans.Plan) string {
 	if p.Errored {
 		parts = append(parts, "has errors")
 	}
-	if slices.ContainsFunc(p.Changes, deletesData) || valuesLoseData(p) ||
-		slices.ContainsFunc(keys, func(k plans.KeyChange) bool { return k.Loss != "" }) {
+	planDeletesData := slices.ContainsFunc(p.Changes, deletesData) || valuesLoseData(p)
+	mergeDeletesData := slices.ContainsFunc(keys, func(k plans.KeyChange) bool { return k.Loss != "" })
+	if planDeletesData || mergeDeletesData {
 		parts = append(parts, "deletes data")
 	}
 	if revokesAccess(p) || slices.ContainsFunc(keys, func(k plans.KeyChange) bool { return k.Revokes() }) {
@@ -233,7 +236,8 @@ func groupCauses(causes []cause, changedTopics int) (groups []string) {
 		if len(alike) == 1 {
 			objects = first.noun + " " + shorten(first.name, 40)
 		} else if changesTopics && len(alike) < changedTopics {
-			// Other causes change more topics, and a second count would contradict the summary.
+			// The summary also counts topics that change for other causes, such as a drain. A lower count here would
+			// seem to contradict the summary.
 			objects = "topics such as " + shorten(first.name, 40)
 		}
 		groups = append(groups, first.verb+" "+objects)

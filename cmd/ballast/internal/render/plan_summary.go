@@ -34,11 +34,8 @@ const includingWork = true
 // summary returns the last line of a plan: its changes, and how many errors it has. withWork adds the copies and
 // other work on topics, for a view that does not show them elsewhere.
 func summary(p *plans.Plan, withWork bool) string {
-	line := "No changes. " + unchangedWords(p.Summary)
-	if p.HasUnread() {
-		line = "No changes in the parts that could be read."
-	}
 	comparesOnlyAPart := p.Scope.Limited || p.Review != nil
+	var line string
 	switch {
 	case !p.Empty():
 		line = "Plan: " + totals(p, withWork)
@@ -61,8 +58,12 @@ func summary(p *plans.Plan, withWork bool) string {
 		line = "No changes are possible now."
 	case p.LeavesClientsFailing():
 		line = "No changes, but clients are failing. Read the warnings."
-	case comparesOnlyAPart && p.Summary.TopicsUnchanged == 0 && !p.HasUnread():
+	case p.HasUnread():
+		line = "No changes in the parts that could be read."
+	case comparesOnlyAPart && p.Summary.TopicsUnchanged == 0:
 		line = "No changes."
+	default:
+		line = "No changes. " + unchangedWords(p.Summary)
 	}
 	if names := p.MovesUndeclared; len(names) > 0 {
 		line += " It moves the " + phrase.NounAndList("undeclared topic", "%q", names) + "."

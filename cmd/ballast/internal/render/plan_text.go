@@ -26,36 +26,34 @@ func Text(w io.Writer, p *plans.Plan, o layout.Options) error {
 func textWithGrants(w io.Writer, p *plans.Plan, grants []accessList, o layout.Options) error {
 	return layout.Write(w, o, func(t *layout.Writer) {
 		writeReview(t, p)
-		list := p.Changes
+		changes := p.Changes
 		if !o.Full {
-			list = withoutReorderings(list)
+			changes = withoutReorderings(changes)
 		}
-		list = sortedChanges(list)
-		// sortedChanges has put the changes that delete data first.
-		destructive := 0
-		for destructive < len(list) && deletesData(list[destructive]) {
-			destructive++
-		}
+		changes = sortedChanges(changes)
+		destructive := lists.Filter(changes, deletesData)
+		harmless := changes[len(destructive):] // sortedChanges has put the changes that delete data first.
 		if !o.Quiet && !p.Empty() {
 			t.Line("Plan for cluster %s as of %s", clusterWords(p.Cluster), timestamp(p.Cluster.TakenAt))
 			t.Blank()
 		}
 		writeRevocations(t, p)
-		if destructive > 0 || valuesLoseData(p) {
+		if len(destructive) > 0 || valuesLoseData(p) {
 			t.Line("%s", t.Paint(layout.BoldRed, "This plan deletes data:"))
 			t.Blank()
 		}
 		byTopic := noticesByTopic(p)
-		for _, c := range list[:destructive] {
+		for _, c := range destructive {
 			const showsTotal = false
 			writeChange(t, c, lists.Filter(byTopic[c.Topic], isLossOfChange), showsTotal)
 		}
-		writeValues(t, p, losingValues)
+		writeValues(t, p, destructiveValues)
 		if !o.Quiet {
 			writeAccess(t, grants, t.Paint(layout.Green, "+"))
 			writeValues(t, p, harmlessValues)
-			writeChanges(t, list[destructive:])
-			if n := onlyReordered(p); n > 0 && len(list) > 0 && !o.Full {
+			writeChanges(t, harmless)
+			isShortenedList := len(changes) > 0 && !o.Full
+			if n := onlyReordered(p); n > 0 && isShortenedList {
 				t.Line("  … %s with only a new order of followers", more(n, "topic"))
 				t.Blank()
 			}
@@ -98,18 +96,18 @@ func writePlanNotices(t *layout.Writer, p *plans.Plan) {
 // changes. New topics are shown in detail only with -full, because they put nothing at risk.
 func writeChanges(t *layout.Writer, list []plans.Change) {
 	var rest []plans.Change
-	alike := map[string]int{}
+	seenOfKind := map[string]int{}
 	shown := 0
-	folds := len(list) > layout.FoldTopics
+	isLargePlan := len(list) > layout.FoldTopics
 	for _, c := range list {
 		kind := similarityKey(c)
-		alike[kind]++
-		isExample := alike[kind] <= layout.FoldSimilar && shown < layout.FoldTopics
-		isLargest := shown < largestTopics && copiedBytes(c.Assignments) > 0
-		hasRoom := !folds || isExample || isLargest
+		seenOfKind[kind]++
+		isExample := seenOfKind[kind] <= layout.FoldSimilar && shown < layout.FoldTopics
+		isLargest := shown < largestTopics && copiedBytes(c.Assignments) > 0 // The list has the largest copies first.
+		hasRoom := !isLargePlan || isExample || isLargest
 		if t.Full || (c.Action == plans.Update && hasRoom) {
 			shown++
-			writeChange(t, c, nil, folds)
+			writeChange(t, c, nil, isLargePlan)
 		} else {
 			rest = append(rest, c)
 		}
@@ -168,7 +166,9 @@ func writeChange(t *layout.Writer, c plans.Change, losses []diag.Diagnostic, sho
 	if c.InEffect != "" {
 		t.Wrapped("        ", inEffectWords(c.InEffect))
 	}
-	if bytes := copiedBytes(c.Assignments); bytes > 0 && len(c.Assignments) > 1 && showsTotal {
+	bytes := copiedBytes(c.Assignments)
+	hasTotal := bytes > 0 && len(c.Assignments) > 1
+	if showsTotal && hasTotal {
 		t.Line("      copies %s in total", phrase.Bytes(bytes))
 	}
 	writeAssignments(t, c)
@@ -192,12 +192,12 @@ func writeAssignments(t *layout.Writer, c plans.Change) {
 	}
 	rows := layout.NewTable(layout.Left(""), layout.Left(""), layout.Left(""))
 	for i, a := range shown {
-		lists := "new " + replicaList(t, a.After, nil, layout.Plain)
+		replicas := "new " + replicaList(t, a.After, nil, layout.Plain)
 		if len(a.Before) > 0 {
 			padding := strings.Repeat(" ", longest-layout.Width(string(before[i])))
-			lists = before[i] + layout.Raw(padding) + " -> " + replicaList(t, a.After, a.Before, layout.Green)
+			replicas = before[i] + layout.Raw(padding) + " -> " + replicaList(t, a.After, a.Before, layout.Green)
 		}
-		rows.Add(fmt.Sprint("partition ", a.Partition), lists, t.Paint(layout.Dim, assignmentWords(c, a)))
+		rows.Add(fmt.Sprint("partition ", a.Partition), replicas, t.Paint(layout.Dim, assignmentWords(c, a)))
 	}
 	t.Table("      ", rows)
 	if rest := len(c.Assignments) - n; rest > 0 {
@@ -207,7 +207,7 @@ func writeAssignments(t *layout.Writer, c plans.Change) {
 }
 
 // replicaList formats a list of brokers, such as "[1 4 3]". Each broker that is missing from the other list
-// gets the given colour.
+// gets the given colour. If the other list is empty, as for a new partition, nothing is coloured.
 func replicaList(t *layout.Writer, list, other []state.BrokerID, colour layout.Style) layout.Raw {
 	parts := make([]string, len(list))
 	for i, id := range list {

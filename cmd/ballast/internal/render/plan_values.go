@@ -40,16 +40,15 @@ func valueEffectWords(v *plans.ValueEdit) string {
 
 func inEffectWords(limits string) string { return "in effect: " + limits }
 
-// These are the values of the parameter losing of writeValues.
+// These constants choose which changes writeValues writes.
 const (
-	losingValues   = true
-	harmlessValues = false
+	destructiveValues = true
+	harmlessValues    = false
 )
 
-// writeValues writes the changed values. If the argument losing is true, it writes only the changes that
-// delete records. Otherwise it writes only the other changes.
-func writeValues(t *layout.Writer, p *plans.Plan, losing bool) {
-	list := lists.Filter(p.Values, func(c plans.ValueChange) bool { return c.LosesData() == losing })
+// writeValues writes either the changes of values that delete records, or the other ones.
+func writeValues(t *layout.Writer, p *plans.Plan, destructive bool) {
+	list := lists.Filter(p.Values, func(c plans.ValueChange) bool { return c.LosesData() == destructive })
 	n := t.ShownCount(len(list), layout.FoldTopics)
 	for i := range list[:n] {
 		c := &list[i]
@@ -69,7 +68,7 @@ func writeValues(t *layout.Writer, p *plans.Plan, losing bool) {
 				t.Wrapped("        ", "inherited by "+phrase.Count(len(v.Topics), "topic")+": "+t.List(v.Topics))
 			}
 		}
-		if losing && !c.AllowDataLoss {
+		if destructive && !c.AllowDataLoss {
 			t.Painted(layout.BoldRed, "      ", "      ", "To allow this, add this line to the block: "+c.NeededConsent().Line())
 		}
 		t.Blank()

@@ -81,5 +81,6 @@ func withoutMarkup(text string) string {
 // withPathOfPage turns a link from the reference into its text, followed by the page's path in the repository.
 func withPathOfPage(link string) string {
 	parts := linkToPage.FindStringSubmatch(link)
-	return parts[1] + " (" + path.Join("docs/reference", parts[2]) + ")"
+	text, file := parts[1], parts[2]
+	return text + " (" + path.Join("docs/reference", file) + ")"
 }

@@ -63,7 +63,7 @@ func Result(w io.Writer, r apply.Result, o layout.Options) error {
 
 // writeBatches writes which gates the batches of a finished run have passed, and at which gates the run waited.
 func writeBatches(t *layout.Writer, r apply.Result) {
-	if r.CanResume {
+	if r.CanResume { // The run has not finished.
 		return
 	}
 	if b := r.Batches; len(b.Gates) > 0 {
@@ -84,7 +84,11 @@ func writeVerdict(t *layout.Writer, r apply.Result) {
 		t.Paragraph(layout.Bold, message+".")
 	}
 	writeRemainder(t, "", r)
-	if r.Exit != apply.ExitDone && !r.Plan.Scope.ByKeys { // A merge has its own advice.
+	if r.Exit == apply.ExitDone {
+		return
+	}
+	isMerge := r.Plan.Scope.ByKeys
+	if !isMerge { // A merge has its own advice.
 		t.Command("To see how to fix this", phrase.PlanCommand)
 	}
 }
@@ -190,14 +194,14 @@ func writeStopped(t *layout.Writer, r apply.Result) {
 	if r.WriteDelay != nil {
 		t.Wrapped("  ", r.WriteDelay.String())
 	}
-	longest := 0.0
-	shown := map[string]bool{}
-	for _, h := range r.Blockers {
-		longest = max(longest, h.Seconds)
-		shown[h.Why] = true
+	blockedSeconds := 0.0
+	shownReasons := map[string]bool{}
+	for _, b := range r.Blockers {
+		blockedSeconds = max(blockedSeconds, b.Seconds)
+		shownReasons[b.Why] = true
 	}
-	if longest >= 1 {
-		t.Line("  Blocked for %s by:", formatSeconds(int64(longest)))
+	if blockedSeconds >= 1 {
+		t.Line("  Blocked for %s by:", formatSeconds(int64(blockedSeconds)))
 	} else if len(r.Blockers) > 0 {
 		t.Line("  Blocked by:")
 	}
@@ -219,8 +223,8 @@ func writeStopped(t *layout.Writer, r apply.Result) {
 	}
 	writeHeldMinISR(t, r.HeldMinISR)
 	writeNotStarted(t, r.Left)
-	writeNotDone(t, "Postponed", r.Deferred, shown)
-	writeNotDone(t, "Failed", r.Failed, shown)
+	writeNotDone(t, "Postponed", r.Deferred, shownReasons)
+	writeNotDone(t, "Failed", r.Failed, shownReasons)
 	writeRemainder(t, "  ", r)
 	writeNextCommands(t, r)
 }
@@ -228,13 +232,21 @@ func writeStopped(t *layout.Writer, r apply.Result) {
 // writeNextCommands writes the commands to run after a run has stopped.
 func writeNextCommands(t *layout.Writer, r apply.Result) {
 	if r.StoppedBy == "cancel" {
-		return // That command is about to end the plan and its moves.
+		return // `ballast cancel` is about to end the plan and its moves.
 	}
 	if r.CanResume || r.CanCancel {
 		t.Blank()
 	}
+	if r.CanResume {
+		writeHowToContinue(t, r)
+	}
+	if r.CanCancel {
+		t.Command("To cancel the moves", phrase.CancelCommand)
+	}
+}
+
+func writeHowToContinue(t *layout.Writer, r apply.Result) {
 	switch {
-	case !r.CanResume: // There is nothing to continue.
 	case r.JournalLost:
 		t.Command("To check the lock", phrase.StatusCommand)
 		t.Command("If no run holds the lock", phrase.ResumeCommand)
@@ -244,9 +256,6 @@ func writeNextCommands(t *layout.Writer, r apply.Result) {
 		t.Command("To plan again", phrase.PlanCommand)
 	default:
 		t.Command("To continue", phrase.ResumeCommand)
-	}
-	if r.CanCancel {
-		t.Command("To cancel the moves", phrase.CancelCommand)
 	}
 }
 
@@ -268,15 +277,16 @@ func writeHeldMinISR(t *layout.Writer, holds []apply.HeldMinISR) {
 // writeNotStarted writes the parts of a plan that the run did not reach. Nothing is wrong with them, so if
 // there are more than a few, it writes only their number.
 func writeNotStarted(t *layout.Writer, items []apply.Left) {
-	if t.ShownCount(len(items), layout.FoldSimilar) == len(items) {
+	showsAll := t.ShownCount(len(items), layout.FoldSimilar) == len(items)
+	if showsAll {
 		writeNotDone(t, "Not started", items, nil)
 		return
 	}
 	var counts []string
-	for _, ofKind := range lists.GroupBy(items, func(l apply.Left) plans.Kind { return l.Kind }) {
+	for _, ofKind := range lists.GroupBy(items, func(item apply.Left) plans.Kind { return item.Kind }) {
 		n := 0
-		for _, l := range ofKind {
-			n += max(len(l.Partitions), 1)
+		for _, item := range ofKind {
+			n += max(len(item.Partitions), 1) // A step without partitions, such as a grant, counts once.
 		}
 		counts = append(counts, phrase.Count(n, cmp.Or(taskNouns[ofKind[0].Kind], "change")))
 	}
@@ -300,21 +310,21 @@ var taskNouns = map[plans.Kind]string{
 
 // writeNotDone writes the parts of a plan that were not done, each with its reason. The last argument has the
 // reasons that the user has just read, which are not repeated.
-func writeNotDone(t *layout.Writer, title string, items []apply.Left, shown map[string]bool) {
+func writeNotDone(t *layout.Writer, title string, items []apply.Left, shownReasons map[string]bool) {
 	if len(items) == 0 {
 		return
 	}
 	t.Line("  %s:", title)
 	n := t.ShownCount(len(items), layout.FoldItems)
-	for i, l := range items[:n] {
-		line := notDoneWords(t, l)
-		if l.Why != "" && !shown[l.Why] {
-			line += ": " + l.Why
+	for i, item := range items[:n] {
+		line := notDoneWords(t, item)
+		if item.Why != "" && !shownReasons[item.Why] {
+			line += ": " + item.Why
 		}
 		t.Wrapped("    - ", line)
-		// Neighbours with the same remedies get them once, below the last of them.
-		if i+1 == n || !haveSameRemedies(l, items[i+1]) {
-			t.Remedies("      ", l.Remedies...)
+		nextHasSameRemedies := i+1 < n && haveSameRemedies(item, items[i+1])
+		if !nextHasSameRemedies { // Remedies are written once, below the last item that shares them.
+			t.Remedies("      ", item.Remedies...)
 		}
 	}
 	t.Folded("    ", len(items)-n, "item")
@@ -326,19 +336,19 @@ func haveSameRemedies(a, b apply.Left) bool {
 	return diag.Text(noSentences, a.Remedies) == diag.Text(noSentences, b.Remedies)
 }
 
-func notDoneWords(t *layout.Writer, l apply.Left) string {
-	names := make([]string, len(l.Partitions))
-	for i, p := range l.Partitions {
-		names[i] = partitionName(l.Topic, p)
+func notDoneWords(t *layout.Writer, item apply.Left) string {
+	names := make([]string, len(item.Partitions))
+	for i, p := range item.Partitions {
+		names[i] = partitionName(item.Topic, p)
 	}
 	what := t.List(names)
 	if len(names) == 0 {
-		what = "topic " + strconv.Quote(l.Topic)
+		what = "topic " + strconv.Quote(item.Topic)
 	}
-	if l.Topic == "" {
-		what = l.Address.Words()
+	if item.Topic == "" {
+		what = item.Address.Words()
 	}
-	return strings.TrimSpace(stepVerb(l.Kind) + " " + what)
+	return strings.TrimSpace(stepVerb(item.Kind) + " " + what)
 }
 
 // CancelResult writes which moves were cancelled, and which were not.
@@ -414,8 +424,8 @@ func Report(w io.Writer, p *plans.Plan, r apply.Result, notes merge.Notes, faile
 	return writeReport(w, title, p, r, notes, failed, o)
 }
 
-// InterruptedMergeReport is like Report, for a run of `apply -changed` that a signal has stopped. In CI, a later
-// merge does that, so the reader has nothing to do.
+// InterruptedMergeReport is like Report, for a run of `apply -changed` that a signal has stopped. In CI, this
+// happens when the job of a later merge takes over, so the reader has nothing to do.
 func InterruptedMergeReport(
 	w io.Writer, p *plans.Plan, r apply.Result, notes merge.Notes, failed error, o layout.Options,
 ) error {
@@ -434,9 +444,11 @@ func writeReport(
 			layout.Code(p.Digest), name, id, layout.EscapeMarkdown(Changes(p)))
 	}
 	if failed != nil {
-		result.WriteString(phrase.Safe(diag.Text(failed.Error(), lists.Map(diag.RemediesOf(failed), o.Complete))) + "\n\n")
+		remedies := lists.Map(diag.RemediesOf(failed), o.Complete)
+		result.WriteString(phrase.Safe(diag.Text(failed.Error(), remedies)) + "\n\n")
 	}
-	if failed == nil || r.Exit != apply.ExitRefused {
+	isWhollyRefused := failed != nil && r.Exit == apply.ExitRefused
+	if !isWhollyRefused {
 		if err := Result(&result, r, layout.Options{Width: 120, CompleteRemedy: o.CompleteRemedy}); err != nil {
 			return err
 		}
@@ -459,8 +471,8 @@ func RehearsalSummary(result apply.Result) string {
 	if result.Exit != apply.ExitDone {
 		what = "stop like this after"
 	}
-	if n := int64(result.Elapsed + 0.5); n > 0 {
-		length = "about " + formatSeconds(n)
+	if roundedSeconds := int64(result.Elapsed + 0.5); roundedSeconds > 0 {
+		length = "about " + formatSeconds(roundedSeconds)
 	}
 	return fmt.Sprintf("This was a rehearsal. On your cluster, apply would %s %s.", what, length)
 }

@@ -20,7 +20,7 @@ import (
 // listedACLs has the keys of the ACLs that the list shows in full.
 type listedACLs struct{ grants, revocations map[plans.Key]bool }
 
-// reviewedKeys writes the settings that a pull request changes.
+// reviewedKeys writes the settings that a pull request changes, and returns the ACLs among them.
 func (b *markdown) reviewedKeys(p *plans.Plan) listedACLs {
 	listed := listedACLs{grants: map[plans.Key]bool{}, revocations: map[plans.Key]bool{}}
 	lines := withCosts(keyLines(layout.Options{}, shownKeys(p)), p)
@@ -33,8 +33,9 @@ func (b *markdown) reviewedKeys(p *plans.Plan) listedACLs {
 	b.WriteString(block + "\n")
 
 	for i, line := range lines {
+		isShownInFull := isComplete[i] && !line.isCut
 		for _, k := range line.keys {
-			if k.Field == plans.FieldACL && isComplete[i] && !line.isCut {
+			if k.Field == plans.FieldACL && isShownInFull {
 				listed.revocations[k.Key] = k.Revokes()
 				listed.grants[k.Key] = !k.Revokes()
 			}
@@ -43,8 +44,8 @@ func (b *markdown) reviewedKeys(p *plans.Plan) listedACLs {
 	return listed
 }
 
-// keysExplainPlan reports whether the list of changes has an entry for each block that causes work. ACLs are compared
-// one by one instead.
+// keysExplainPlan reports whether the list of changes has an entry for each block that causes work. It ignores
+// principals, because withoutListed checks their ACLs one by one.
 func keysExplainPlan(p *plans.Plan) bool {
 	listed := lists.Set(lists.Map(shownKeys(p), func(k plans.KeyChange) plans.Address { return k.Address }))
 	for address := range p.Work() {
@@ -60,7 +61,8 @@ func withCosts(lines []changeLine, p *plans.Plan) (out []changeLine) {
 	work := p.Work()
 	edits := map[plans.Address][]plans.Edit{}
 	for e := range p.Edits() {
-		edits[e.Causes[0]] = append(edits[e.Causes[0]], e)
+		cause := e.Causes[0] // An edit with several causes is counted only once.
+		edits[cause] = append(edits[cause], e)
 	}
 	lastLine := map[plans.Address]int{}
 	for i, line := range lines {
@@ -138,8 +140,9 @@ func changedRules(k *plans.KeyChange) (words []string) {
 	return words
 }
 
-// ruleAttributes decodes the rules in a KeyChange: a JSON object, followed by " with " and another one if the rules
-// name a broker class. The values of the result are HCL.
+// ruleAttributes decodes the rules in a KeyChange, and returns the value of each attribute as HCL. The text is a JSON
+// object. If the rules name a broker class, the text is `{RULES} with {CLASS}`, and the attributes of the class get
+// the prefix "class.".
 func ruleAttributes(rules string) map[string]string {
 	attributes := map[string]string{}
 	for _, prefix := range []string{"", "class."} {

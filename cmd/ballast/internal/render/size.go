@@ -54,7 +54,8 @@ func writeSizeNotes(t *layout.Writer, r *sizing.Report) {
 		t.Wrapped("- ", fmt.Sprintf("The topic has %s. If you add more, existing keys map to different partitions.",
 			phrase.Count(r.Existing, "partition")))
 	}
-	if len(r.Needs) > 1 && r.Needs[1].Code == "consumers" {
+	hasConsumers := len(r.Needs) > 1 && r.Needs[1].Code == "consumers" // The first need is that of the producers.
+	if hasConsumers {
 		t.Wrapped("- ", fmt.Sprintf("A consumer group needs at least %s to keep up. At most %s can read at the same time.",
 			phrase.Count(r.Consumers, "member"), humanize.Comma(int64(r.Partitions))))
 	}
@@ -197,7 +198,8 @@ func BrokenLimits(r *sizing.Report) string {
 		}
 		m := c.Alive
 		when := ""
-		if m == nil || m.Value <= m.Limit {
+		isExceededWithAllAlive := c.Alive != nil && c.Alive.Value > c.Alive.Limit
+		if !isExceededWithAllAlive {
 			m = c.Dead
 			when = fmt.Sprintf(" if broker %d fails", *c.Dead.Failed)
 		}

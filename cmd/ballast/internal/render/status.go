@@ -66,7 +66,9 @@ func writeStatus(w io.Writer, d *status.Report, o layout.Options, progressLast b
 func writeCauses(t *layout.Writer, d *status.Report) {
 	name := "Cluster " + quoteIfNeeded(cmp.Or(d.ClusterName, d.ClusterID))
 	if d.Causes == 0 {
-		if len(d.Offline)+len(d.UnderMinISR)+len(d.UnderReplicated)+len(d.UnexpectedUnread()) == 0 {
+		hasUnhealthy := len(d.Offline)+len(d.UnderMinISR)+len(d.UnderReplicated) > 0
+		isFullyRead := len(d.UnexpectedUnread()) == 0
+		if isFullyRead && !hasUnhealthy {
 			name += ": all partitions are healthy."
 		}
 		t.Paragraph(layout.Bold, name)
@@ -140,10 +142,11 @@ func paceNotices(p *status.Progress, o layout.Options) (out []diag.Diagnostic) {
 // findingNotices returns the findings as notices. With -full, the findings about health list all their
 // partitions.
 func findingNotices(d *status.Report, o layout.Options) []diag.Diagnostic {
+	afterCauses := d.Findings[d.Causes:]
 	if !o.Full {
 		// If there are causes, writeCauses has already summed up their symptoms.
 		isShown := func(f diag.Diagnostic) bool { return d.Causes == 0 || !isSymptom(f) }
-		return MergeSimilar(lists.Filter(d.Findings[d.Causes:], isShown))
+		return MergeSimilar(lists.Filter(afterCauses, isShown))
 	}
 	partitions := map[string][]state.TopicPartition{
 		findings.Offline:         d.Offline,
@@ -152,7 +155,7 @@ func findingNotices(d *status.Report, o layout.Options) []diag.Diagnostic {
 		findings.UnderReplicated: d.UnderReplicated,
 		findings.NotPreferred:    d.NotPreferred,
 	}
-	out := slices.Clone(d.Findings[d.Causes:])
+	out := slices.Clone(afterCauses)
 	for i, f := range out {
 		if list := partitions[f.Code]; len(list) > layout.FoldNames {
 			out[i].Detail += "\nAll of them: " + o.List(partitionNames(list))
@@ -166,10 +169,14 @@ func journalNotices(d *status.Report, o layout.Options) (out []diag.Diagnostic) 
 	warn := func(summary string, detail ...string) {
 		out = append(out, newNotice(diag.SeverityWarning, summary, detail...))
 	}
+	seemsStopped := d.Unfinished && d.Holder == nil
 	if d.IsUnread(state.PartLock) {
 		warn("An apply has not finished, and may still be running")
-	} else if d.Unfinished && d.Holder == nil && d.Pause == nil {
-		summary := "An apply stopped before it finished" + strings.TrimSuffix(": "+d.Note, ": ")
+	} else if seemsStopped && d.Pause == nil { // During a pause, the stop is intended.
+		summary := "An apply stopped before it finished"
+		if d.Note != "" {
+			summary += ": " + d.Note
+		}
 		stopped := newNotice(diag.SeverityWarning, summary)
 		stopped.Remedies = []diag.Remedy{
 			{Purpose: "To continue", Command: d.Next, Continues: true},
@@ -244,9 +251,9 @@ func statusFacts(d *status.Report) []layout.Fact {
 	}
 	// count formats a number. It says "unknown" or "at least" if one of the given parts of the cluster could
 	// not be read.
-	count := func(n int, noun string, shownBy ...state.Part) string {
+	count := func(n int, noun string, sources ...state.Part) string {
 		switch {
-		case !d.IsUnread(shownBy...):
+		case !d.IsUnread(sources...):
 			return phrase.Count(n, noun)
 		case n == 0:
 			return "unknown " + noun + "s"
@@ -288,6 +295,7 @@ func writeMoves(t *layout.Writer, r *status.Report) {
 		initiator := initiatorIn(r, m.Ours)
 		for _, c := range m.Copies {
 			rows.Add(name, change, int32(c.Broker), copiedWords(c), measuredRate(c.Rate), secondsLeft(c.Left), initiator)
+			// Only a move's first row has its name and its change.
 			name = ""
 			change = ""
 		}

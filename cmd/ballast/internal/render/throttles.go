@@ -32,14 +32,15 @@ func writeThrottles(t *layout.Writer, r *status.Report) {
 // values, such as the replica lists of a drain, gets a single row.
 func throttleTable(o layout.Options, r *status.Report) layout.Table {
 	out := layout.NewTable(layout.Left("throttle"), layout.Left("value"), layout.Left("set by"), layout.Left("on"))
-	describe := func(value string, same []temporary.Throttle) {
+	addRow := func(value string, same []temporary.Throttle) {
 		out.Add(quoteIfNeeded(same[0].Name), value, initiatorIn(r, same[0].Ours), throttledResources(o, same))
 	}
-	kindOf := func(t temporary.Throttle) string { return t.Name + Initiator(t.Ours) }
-	for _, kind := range lists.GroupBy(r.Throttles, kindOf) {
-		values := lists.GroupBy(kind, func(t temporary.Throttle) string { return t.Value })
-		if o.ShownCount(len(values), layout.FoldSimilar) < len(values) {
-			describe(valueRange(kind), kind)
+	nameAndInitiator := func(t temporary.Throttle) string { return t.Name + Initiator(t.Ours) }
+	for _, ofConfig := range lists.GroupBy(r.Throttles, nameAndInitiator) {
+		values := lists.GroupBy(ofConfig, func(t temporary.Throttle) string { return t.Value })
+		hasManyValues := o.ShownCount(len(values), layout.FoldSimilar) < len(values)
+		if hasManyValues {
+			addRow(valueRange(ofConfig), ofConfig)
 			continue
 		}
 		for _, same := range values {
@@ -48,7 +49,7 @@ func throttleTable(o layout.Options, r *status.Report) layout.Table {
 			if entries > 2 && !o.Full {
 				value = phrase.Count(entries, "replica")
 			}
-			describe(value, same)
+			addRow(value, same)
 		}
 	}
 	return out
@@ -67,9 +68,9 @@ func throttledResources(o layout.Options, same []temporary.Throttle) string {
 
 // valueRange sums up the values of one throttle config as a range of rates, or as "various" if they are not
 // rates.
-func valueRange(kind []temporary.Throttle) string {
+func valueRange(throttles []temporary.Throttle) string {
 	var rates []int64
-	for _, t := range kind {
+	for _, t := range throttles {
 		rate, err := strconv.ParseInt(t.Value, 10, 64)
 		if err != nil {
 			return "various"

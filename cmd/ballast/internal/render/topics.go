@@ -24,9 +24,9 @@ func Topics(w io.Writer, r *topics.Report, o layout.Options) error {
 			rows, notes = teamTable(r.Teams), nil
 		}
 		if len(r.Topics) > 0 {
+			isPipe := t.Width <= 0
 			wide := *t
-			// Output to a pipe gets all columns.
-			wide.Full = t.Full || t.Width <= 0
+			wide.Full = t.Full || isPipe // A pipe gets all columns.
 			wide.Table("", rows)
 			t.Blank()
 		}
@@ -72,7 +72,9 @@ func writeTopicDetails(t *layout.Writer, d *topics.Details) {
 	configs := layout.NewTable(layout.Left("config"), layout.Left("value"))
 	for _, name := range slices.Sorted(maps.Keys(d.Config)) {
 		isBasic := name == state.MinISRConfig || name == "retention.ms" || name == "cleanup.policy"
-		if v := d.Config[name]; v.Source != state.SourceDefault || isBasic || t.Full {
+		v := d.Config[name]
+		isOverridden := v.Source != state.SourceDefault
+		if isOverridden || isBasic || t.Full {
 			configs.Add(name, valueWithSource(name, &v.Value, v.Source))
 		}
 	}
@@ -88,9 +90,10 @@ func writeTopicDetails(t *layout.Writer, d *topics.Details) {
 // every listed topic appear once in the returned notes, instead of in each row.
 func topicTable(o layout.Options, list []topics.Topic) (t layout.Table, notes []string) {
 	type row = topics.Topic
-	var always func(row) bool // A column without a condition is always shown.
-	add := func(c layout.Column, shown func(row) bool, cell func(row) any) {
-		if shown == nil || slices.ContainsFunc(list, shown) {
+	always := func(row) bool { return true }
+	// add adds a column if any row needs it.
+	add := func(c layout.Column, isNeeded func(row) bool, cell func(row) any) {
+		if slices.ContainsFunc(list, isNeeded) {
 			layout.AddColumn(&t, list, c, cell)
 		}
 	}

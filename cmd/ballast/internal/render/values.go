@@ -2,7 +2,6 @@ package render
 
 import (
 	"fmt"
-	"strconv"
 	"strings"
 
 	"github.com/mattn/go-runewidth"
@@ -23,10 +22,11 @@ func configWords(k plans.ConfigChange) string {
 	if k.Pins && k.Before != nil {
 		after += " (now set on the topic)"
 	}
+	isLong := func(value *string) bool { return value != nil && len(*value) > longValue }
 	switch {
 	case k.Before == nil && k.BeforeSource == "":
 		return after
-	case k.Before != nil && k.After != nil && len(*k.Before) > longValue && len(*k.After) > longValue:
+	case isLong(k.Before) && isLong(k.After):
 		return inlineDiff(*k.Before, *k.After)
 	}
 	return valueWithSource(k.Name, k.Before, k.BeforeSource) + " -> " + after
@@ -51,13 +51,15 @@ func valueWithSource(name string, v *string, source state.ConfigSource) string {
 }
 
 func configValue(v *string) string {
+	const maxWidth = 3 * longValue
 	switch {
 	case v == nil:
 		return "unknown"
 	case *v == "":
 		return `""`
-	case runewidth.StringWidth(*v) > 3*longValue:
-		return fmt.Sprintf("%s… (%d characters)", strconv.Quote(runewidth.Truncate(*v, 3*longValue, "")), len([]rune(*v)))
+	case runewidth.StringWidth(*v) > maxWidth:
+		start := runewidth.Truncate(*v, maxWidth, "")
+		return fmt.Sprintf("%q… (%d characters)", start, len([]rune(*v)))
 	}
 	return quoteIfNeeded(*v)
 }
@@ -82,7 +84,9 @@ func inlineDiff(before, after string) string {
 
 // shorten cuts out the middle of a long text, and keeps the given number of characters at each end.
 func shorten(s string, keep int) string {
-	if r := []rune(s); len(r) > 2*keep+3 {
+	const minCut = 4 // Cutting fewer characters saves too little.
+	r := []rune(s)
+	if middle := len(r) - 2*keep; middle >= minCut {
 		return string(r[:keep]) + "…" + string(r[len(r)-keep:])
 	}
 	return s

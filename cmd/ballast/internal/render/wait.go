@@ -25,7 +25,7 @@ func Wait(ctx context.Context, w io.Writer, what string, length time.Duration, o
 	bar := progressbar.NewOptions64(length.Milliseconds(),
 		progressbar.OptionSetWriter(w),
 		progressbar.OptionSetDescription(text),
-		progressbar.OptionSetWidth(max(10, min(30, o.LineWidth()/4))),
+		progressbar.OptionSetWidth(clampBarWidth(o.LineWidth()/4)),
 		progressbar.OptionClearOnFinish(),
 	)
 	defer bar.Close()

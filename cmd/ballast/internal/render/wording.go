@@ -25,7 +25,8 @@ func formatSeconds(n int64) string {
 	words := d.String()
 	switch {
 	case d >= 48*time.Hour:
-		words = fmt.Sprintf("%dd%dh", n/86400, n%86400/3600)
+		hours := n / 3600
+		words = fmt.Sprintf("%dd%dh", hours/24, hours%24)
 	case d >= time.Hour:
 		words = d.Truncate(time.Minute).String()
 	}
@@ -72,31 +73,43 @@ func NonEmpty(texts ...string) []string {
 // collapseSequences shortens each run of three or more consecutively numbered names, as in "topic-001 …
 // topic-300 (300)".
 func collapseSequences(names []string) (out []string) {
-	for i := 0; i < len(names); {
-		end := i + 1
-		for end < len(names) && names[end] == nextName(names[end-1]) {
-			end++
-		}
-		if end-i > 2 {
-			out = append(out, fmt.Sprintf("%s … %s (%d)", quoteIfNeeded(names[i]), quoteIfNeeded(names[end-1]), end-i))
+	isNext := func(a, b string) bool { return b == nextName(a) }
+	for _, run := range splitIntoRuns(names, isNext) {
+		if len(run) >= 3 {
+			first, last := run[0], run[len(run)-1]
+			out = append(out, fmt.Sprintf("%s … %s (%d)", quoteIfNeeded(first), quoteIfNeeded(last), len(run)))
 		} else {
-			for _, name := range names[i:end] {
+			for _, name := range run {
 				out = append(out, quoteIfNeeded(name))
 			}
 		}
-		i = end
 	}
 	return out
+}
+
+// splitIntoRuns splits a list into runs of consecutive items, such as [1 2 3 7 8] into [1 2 3] and [7 8]. The function
+// isNext reports whether b continues a run that ends with a.
+func splitIntoRuns[T any](list []T, isNext func(a, b T) bool) (runs [][]T) {
+	for len(list) > 0 {
+		n := 1
+		for n < len(list) && isNext(list[n-1], list[n]) {
+			n++
+		}
+		runs = append(runs, list[:n])
+		list = list[n:]
+	}
+	return runs
 }
 
 // nextName increments the number at the end of a name. It returns "" if the name does not end in a number.
 func nextName(name string) string {
 	prefix := strings.TrimRight(name, "0123456789")
-	n, err := strconv.ParseUint(name[len(prefix):], 10, 64)
+	digits := name[len(prefix):]
+	n, err := strconv.ParseUint(digits, 10, 64)
 	if err != nil {
 		return ""
 	}
-	return fmt.Sprintf("%s%0*d", prefix, len(name)-len(prefix), n+1)
+	return fmt.Sprintf("%s%0*d", prefix, len(digits), n+1) // Leading zeros stay: "t-009" becomes "t-010".
 }
 
 // arrow returns "BEFORE -> AFTER", or the value once if both are equal.
@@ -167,10 +180,11 @@ func initiatorIn(r *status.Report, ours bool) string {
 
 // quoteIfNeeded quotes a name only if it could be misread without quotes. It returns "-" for an empty name.
 func quoteIfNeeded(name string) string {
+	needsQuotes := func(r rune) bool { return !strconv.IsPrint(r) || unicode.IsSpace(r) || r == '"' }
 	switch {
 	case name == "":
 		return "-"
-	case strings.IndexFunc(name, func(r rune) bool { return !strconv.IsPrint(r) || unicode.IsSpace(r) || r == '"' }) >= 0:
+	case strings.ContainsFunc(name, needsQuotes):
 		return strconv.Quote(name)
 	}
 	return name

@@ -108,7 +108,8 @@ func (v *visible) writeChunk(p []byte) error {
 			continue
 		}
 		r, n := utf8.DecodeRune(text)
-		if strings.ContainsRune("\n\t\r", r) || !unicode.In(r, unicode.Cc, unicode.Cf) {
+		isHarmless := strings.ContainsRune("\n\t\r", r) || !unicode.In(r, unicode.Cc, unicode.Cf)
+		if isHarmless {
 			out = append(out, text[:n]...)
 		} else {
 			for _, unit := range utf16.Encode([]rune{r}) {
@@ -141,7 +142,8 @@ func Fenced(language, text string, maxBytes int) string {
 func FencedLines(language string, lines []string, maxBytes int) (block string, isComplete []bool) {
 	block, kept := fenced(language, strings.Join(lines, "\n"), maxBytes)
 	for i, line := range lines {
-		isComplete = append(isComplete, i < kept && !manyBackticks.MatchString(line))
+		isKept := i < kept // A kept line is still incomplete if fenced has shortened its backticks.
+		isComplete = append(isComplete, isKept && !manyBackticks.MatchString(line))
 	}
 	return block, isComplete
 }
@@ -159,7 +161,7 @@ func fenced(language, text string, maxBytes int) (block string, kept int) {
 	if available := maxBytes - 2*len(fence); len(text) > available {
 		cut = "… cut for length. The whole plan: ballast show PLAN_FILE\n"
 		text = text[:max(0, available-len(cut))]
-		text = text[:strings.LastIndexByte(text, '\n')+1]
+		text = text[:strings.LastIndexByte(text, '\n')+1] // Keep only whole lines.
 	}
 	return fence + language + "\n" + text + cut + fence + "\n", strings.Count(text, "\n")
 }

@@ -61,15 +61,15 @@ func AddColumn[T any](t *Table, items []T, c Column, cell func(T) any) {
 
 // Table writes a table in aligned columns. It hides optional columns that do not fit, and names them below
 // the table. If no column has a title, it writes no header line.
-func (t *Writer) Table(indent string, x Table) {
-	cells := make([][]string, len(x.Rows))
-	widths := make([]int, len(x.Columns))
-	heads := make([]string, len(x.Columns))
-	for i, c := range x.Columns {
+func (t *Writer) Table(indent string, table Table) {
+	cells := make([][]string, len(table.Rows))
+	widths := make([]int, len(table.Columns))
+	heads := make([]string, len(table.Columns))
+	for i, c := range table.Columns {
 		heads[i] = c.Head
 		widths[i] = Width(c.Head)
 	}
-	for r, row := range x.Rows {
+	for r, row := range table.Rows {
 		cells[r] = make([]string, len(row))
 		for i, cell := range row {
 			cells[r][i] = FormatEscaped(phrase.OneLine, "%v", []any{cell})
@@ -80,7 +80,7 @@ func (t *Writer) Table(indent string, x Table) {
 	if t.Full {
 		maxWidth = math.MaxInt
 	}
-	shown, hidden := fitColumns(x.Columns, widths, maxWidth)
+	shown, hidden := fitColumns(table.Columns, widths, maxWidth)
 	line := func(row []string) string {
 		var b strings.Builder
 		for n, i := range shown {
@@ -88,7 +88,7 @@ func (t *Writer) Table(indent string, x Table) {
 				b.WriteString("  ")
 			}
 			gap := strings.Repeat(" ", widths[i]-Width(row[i]))
-			if x.Columns[i].Left {
+			if table.Columns[i].Left {
 				b.WriteString(row[i] + gap)
 			} else {
 				b.WriteString(gap + row[i])
@@ -111,33 +111,36 @@ func (t *Writer) Table(indent string, x Table) {
 
 // row writes a line of a table. On a terminal that is too narrow, its last cell wraps within its column.
 func (t *Writer) row(line, lastCell string) {
-	const narrowest = 20
-	start := strings.TrimSuffix(line, lastCell)
-	room := t.LineWidth() - Width(start)
-	if t.Width <= 0 || Width(line) <= t.LineWidth() || room < narrowest {
+	const minRoomToWrap = 20
+	otherCells := strings.TrimSuffix(line, lastCell)
+	room := t.LineWidth() - Width(otherCells)
+	overflowsTerminal := t.Width > 0 && Width(line) > t.LineWidth()
+	if !overflowsTerminal || room < minRoomToWrap {
 		t.Line("%s", Raw(line))
 		return
 	}
 	cellStyle := Style(styles.FindString(lastCell))
-	indent := strings.Repeat(" ", Width(start))
-	t.Painted(cellStyle, Raw(start), indent, Uncoloured(lastCell))
+	indent := strings.Repeat(" ", Width(otherCells))
+	t.Painted(cellStyle, Raw(otherCells), indent, Uncoloured(lastCell))
 }
 
 // fitColumns returns the indexes of the columns that fit into a width, and the titles of the others.
 func fitColumns(columns []Column, widths []int, maxWidth int) (shown []int, hidden []string) {
 	const gap = 2
-	total := -gap
+	total := -gap // The last column has no gap after it.
 	for i := range columns {
 		shown = append(shown, i)
 		total += widths[i] + gap
 	}
+	byDropRank := func(a, b int) int { return cmp.Compare(columns[a].dropRank, columns[b].dropRank) }
 	for total > maxWidth {
-		next := slices.MaxFunc(shown, func(a, b int) int { return cmp.Compare(columns[a].dropRank, columns[b].dropRank) })
-		if columns[next].dropRank == 0 {
+		toHide := slices.MaxFunc(shown, byDropRank)
+		isOptional := columns[toHide].dropRank != 0
+		if !isOptional {
 			break
 		}
-		shown = slices.DeleteFunc(shown, func(i int) bool { return i == next })
-		total -= widths[next] + gap
+		shown = slices.DeleteFunc(shown, func(i int) bool { return i == toHide })
+		total -= widths[toHide] + gap
 	}
 	for i, c := range columns {
 		if !slices.Contains(shown, i) {
@@ -168,12 +171,12 @@ type TitledTable struct {
 
 // Tables writes tables with their titles. It shows only the first rows of a long table.
 func (t *Writer) Tables(list []TitledTable) {
-	for _, x := range list {
-		rows := len(x.Table.Rows)
+	for _, titled := range list {
+		rows := len(titled.Table.Rows)
 		shown := t.ShownCount(rows, FoldBrokers)
-		x.Table.Rows = x.Table.Rows[:shown]
-		t.Line("%s:", x.Title)
-		t.Table("  ", x.Table)
+		titled.Table.Rows = titled.Table.Rows[:shown]
+		t.Line("%s:", titled.Title)
+		t.Table("  ", titled.Table)
 		t.Folded("  ", rows-shown, "row")
 		t.Blank()
 	}
@@ -181,7 +184,7 @@ func (t *Writer) Tables(list []TitledTable) {
 
 // WithRows returns the tables that are not empty.
 func WithRows(list ...TitledTable) []TitledTable {
-	return slices.DeleteFunc(list, func(x TitledTable) bool { return len(x.Table.Rows) == 0 })
+	return slices.DeleteFunc(list, func(titled TitledTable) bool { return len(titled.Table.Rows) == 0 })
 }
 
 // Fact is a figure with its label.

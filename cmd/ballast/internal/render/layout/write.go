@@ -128,7 +128,8 @@ func (t *Writer) Line(format string, args ...any) {
 	words := strings.TrimLeft(line, " ")
 	indent := line[:len(line)-len(words)]
 	hanging := indent + "  "
-	t.w.WriteString(indent + strings.Join(phrase.Wrap(words, t.LineWidth()-len(hanging)), "\n"+hanging) + "\n")
+	lines := phrase.Wrap(words, t.LineWidth()-len(hanging))
+	t.w.WriteString(indent + strings.Join(lines, "\n"+hanging) + "\n")
 }
 
 // Blank writes an empty line.
@@ -159,11 +160,12 @@ func (t *Writer) Remedies(indent string, remedies ...diag.Remedy) {
 // Command writes a remedy that has only a command. The purpose can start with an indent.
 func (t *Writer) Command(purpose string, command phrase.Command) {
 	words := strings.TrimLeft(purpose, " ")
-	t.Remedies(purpose[:len(purpose)-len(words)], diag.Remedy{Purpose: words, Command: command})
+	indent := strings.TrimSuffix(purpose, words)
+	t.Remedies(indent, diag.Remedy{Purpose: words, Command: command})
 }
 
 // Wrapped writes a message after a prefix such as an indent or a bullet. It wraps the message, and aligns the
-// further lines with its start.
+// further lines with the message's first word.
 func (t *Writer) Wrapped(mark, message string) {
 	t.Painted(Plain, Raw(phrase.OneLine(mark)), strings.Repeat(" ", runewidth.StringWidth(mark)), message)
 }
@@ -174,9 +176,11 @@ func (t *Writer) Paragraph(s Style, message string) { t.Painted(s, "", "", messa
 // Painted writes a wrapped message in a colour. The arguments first and next are prefixes: one for the first
 // line, and one for all further lines.
 func (t *Writer) Painted(s Style, first Raw, next, message string) {
-	for _, line := range phrase.Wrap(phrase.Safe(message), t.LineWidth()-max(Width(string(first)), len(next))) {
-		t.Verbatim("%s%s", first, t.Paint(s, line))
-		first = Raw(next)
+	prefixWidth := max(Width(string(first)), len(next))
+	prefix := first
+	for _, line := range phrase.Wrap(phrase.Safe(message), t.LineWidth()-prefixWidth) {
+		t.Verbatim("%s%s", prefix, t.Paint(s, line))
+		prefix = Raw(next)
 	}
 }
 
