@@ -38,7 +38,7 @@ func allocateCommand() *cli.Command {
 					"start classic at broker index `N` (default: 0, or the first leader of an existing topic)", 0)),
 			between(0, maxIndex,
 				intFlag("shift", "put the second replica of classic `N` brokers after the first (default: the start index)", 0)),
-			between(0, maxRequested,
+			between(0, maxDraws,
 				intFlag("draws", "try `N` random placements to show what to expect; 0 turns this off", 100)),
 			jsonFlag(),
 			fullFlag(),
@@ -48,7 +48,7 @@ func allocateCommand() *cli.Command {
 }
 
 func runAllocate(c *cli.Context) error {
-	r, err := allocationRequest(c)
+	request, err := allocationRequest(c)
 	if err != nil {
 		return err
 	}
@@ -56,17 +56,18 @@ func runAllocate(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	r.Desired = loaded.Desired
-	r.Snapshot = snap
-	if r.Topic, err = allocatedTopic(c, loaded.Desired, snap); err != nil {
+	request.Desired = loaded.Desired
+	request.Snapshot = snap
+	if request.Topic, err = allocatedTopic(c, loaded.Desired, snap); err != nil {
 		return err
 	}
-	if given(c, "draws") && r.Allocator == allocation.Classic && snap.Topic(r.Topic.Name) != nil {
+	drawsAreEqual := request.Allocator == allocation.Classic && snap.Topic(request.Topic.Name) != nil
+	if given(c, "draws") && drawsAreEqual {
 		return fail("-draws has no effect on an existing topic with -allocator classic",
 			"For an existing topic, the classic allocator always starts at the leader of partition 0, "+
 				"so every draw would be the same. Leave out -draws.")
 	}
-	d := allocation.Make(r)
+	d := allocation.Make(request)
 	if err := printDocument(c, d, render.Allocation); err != nil {
 		return err
 	}
@@ -82,10 +83,11 @@ func runAllocate(c *cli.Context) error {
 	return nil
 }
 
-// These constants limit the values of flags. Kafka refuses more than maxRequested partitions in one request.
+// These constants limit the values of flags.
 const (
-	maxRequested = 10_000
-	maxIndex     = 1_000_000
+	maxNewPartitions = 10_000 // Kafka refuses more in one request.
+	maxDraws         = 10_000
+	maxIndex         = 1_000_000
 )
 
 // allocationRequest reads the flags for Kafka's allocator, and refuses those that the chosen allocator would
@@ -136,7 +138,8 @@ func allocatedTopic(c *cli.Context, d *config.Desired, snap *state.Snapshot) (co
 		if existing == 0 {
 			return t, fail(fmt.Sprintf("Topic %q has no partitions", t.Name), "It is being created or deleted. Try again.")
 		}
-		if rf := len(live.Partitions[0].Replicas); c.IsSet("replication-factor") && t.ReplicationFactor != rf {
+		rf := len(live.Partitions[0].Replicas)
+		if c.IsSet("replication-factor") && t.ReplicationFactor != rf {
 			return t, fail(fmt.Sprintf("Topic %q has %s", t.Name, phrase.Count(rf, "replica")),
 				"New partitions get the same number of replicas as partition 0. Leave out -replication-factor.")
 		}
@@ -147,9 +150,9 @@ func allocatedTopic(c *cli.Context, d *config.Desired, snap *state.Snapshot) (co
 	case added < 1 && existing > 0:
 		return t, fail(fmt.Sprintf("Topic %q already has %s", t.Name, phrase.Count(existing, "partition")),
 			"-partitions is the new total. Use a larger number.")
-	case added < 1, added > maxRequested:
+	case added < 1, added > maxNewPartitions:
 		return t, fail(fmt.Sprintf("Cannot place %d partitions", added),
-			"Kafka accepts 1 to %d partitions in one request.", maxRequested)
+			"Kafka accepts 1 to %d partitions in one request.", maxNewPartitions)
 	}
 	return t, nil
 }

@@ -80,19 +80,21 @@ func runApply(c *cli.Context) error {
 	if err = cmp.Or(err, checkApplyFlags(c, file)); err != nil {
 		return endRefused(c, nil, err)
 	}
-	a, err := workflow.Apply(c.Context, optionsOf(c, dir), withoutUnusedVariables(c, applyRequest(c, file)))
+	request := withoutUnusedEnvVars(c, applyRequest(c, file))
+	applied, err := workflow.Apply(c.Context, optionsOf(c, dir), request)
 	if err != nil {
-		return endRefused(c, a.Plan, err)
+		return endRefused(c, applied.Plan, err)
 	}
-	reportErr := writeReport(c, a.Plan, a.Result, a.Notes, a.Unapplied)
+	result := applied.Result
+	reportErr := writeReport(c, applied.Plan, result, applied.Notes, applied.Unapplied)
 	showedErrors := file == "" && !c.Bool("resume") // Only a new plan is shown with its errors, by showNewPlan.
-	printErr := printResult(c, a.Result, showedErrors)
-	code := codeAfterWrites(c, a.Exit, printErr, a.Unrecorded, a.Unapplied, reportErr)
-	if a.Result.Exit == apply.ExitRefused {
+	printErr := printResult(c, result, showedErrors)
+	code := printErrorsAfterWrites(c, applied.Exit, printErr, applied.Unrecorded, applied.Unapplied, reportErr)
+	if result.Exit == apply.ExitRefused { // No run has started, so there is no result to log.
 		return exit(code)
 	}
-	a.Result.Exit = code // A merge can end with another code than the run of its plan.
-	return exitWithResult(c, code, a.Result)
+	result.Exit = code // With -changed, the command's exit code can differ from the run's.
+	return exitWithResult(c, code, result)
 }
 
 // applyRequest turns the flags into a request. The argument file is the PLAN_FILE, or "".
@@ -128,19 +130,21 @@ func applyRequest(c *cli.Context, file string) workflow.ApplyRequest {
 	}
 }
 
-// withoutUnusedVariables drops the settings that come from the environment, and that this kind of run does not use.
-// Several commands share one environment, so an unused variable is not an error, unlike an unused flag.
-func withoutUnusedVariables(c *cli.Context, q workflow.ApplyRequest) workflow.ApplyRequest {
-	if c.String("sandbox") == "" && !given(c, "speed") && !given(c, "link") {
-		q.Speed, q.Link = 0, 0
+// withoutUnusedEnvVars drops the values of environment variables that this kind of run does not use, such as
+// BALLAST_SINCE without -changed. An unused flag is an error. An unused variable is not, because several commands
+// share one environment.
+func withoutUnusedEnvVars(c *cli.Context, request workflow.ApplyRequest) workflow.ApplyRequest {
+	hasRehearsalFlag := given(c, "speed") || given(c, "link")
+	if c.String("sandbox") == "" && !hasRehearsalFlag {
+		request.Speed, request.Link = 0, 0
 	}
-	if !q.Changed && !given(c, "since") {
-		q.Since = ""
+	if !request.Changed && !given(c, "since") {
+		request.Since = ""
 	}
-	if q.Changed && !given(c, "commit") {
-		q.Commit = ""
+	if request.Changed && !given(c, "commit") {
+		request.Commit = ""
 	}
-	return q
+	return request
 }
 
 // showNewPlan prints a plan and the notes of its merge. The notes come before the run, because the run can
@@ -158,8 +162,9 @@ func showNewPlan(c *cli.Context, p *plans.Plan, notes merge.Notes) error {
 // otherwise still show the success of an earlier run. The plan can be nil.
 func endRefused(c *cli.Context, p *plans.Plan, reason error) error {
 	printError(c.App, reason)
-	// A bare ErrShown points to errors "above", which the report does not have.
-	if errors.Is(reason, diag.ErrShown) && !errors.As(reason, new(*diag.Failure)) {
+	// ErrShown only refers to errors that were printed earlier. The report lacks those, so it refers to the log.
+	_, hasOwnMessage := errors.AsType[*diag.Failure](reason)
+	if errors.Is(reason, diag.ErrShown) && !hasOwnMessage {
 		reason = fail("Cannot read the configuration or the cluster", "The log of this run has the errors.")
 	}
 	if err := writeReport(c, p, apply.Result{Exit: apply.ExitRefused}, nil, reason); err != nil {
@@ -209,9 +214,9 @@ func throttleOf(c *cli.Context) *config.Throttle {
 // warnOfLocalJournal wraps an event handler to add a warning: no other machine can resume the run. The
 // warning is meant for CI jobs. It appears only if there is no terminal and no journal block.
 func warnOfLocalJournal(c *cli.Context, next func(event.Event)) func(event.Event) {
-	declared := invocationOf(c.App).Loaded.Desired.Journal.Source != (diag.Source{})
+	hasJournalBlock := invocationOf(c.App).Loaded.Desired.Journal.Source != (diag.Source{})
 	interactive := isTerminal(c.App.Reader) || isTerminal(c.App.ErrWriter)
-	if interactive || declared || c.String("sandbox") != "" {
+	if interactive || hasJournalBlock || c.String("sandbox") != "" {
 		return next
 	}
 	const warning = "The journal is a local file, so locking and -resume work only on this machine. " +

@@ -21,7 +21,9 @@ import (
 
 // reorderArgs puts a command line into the order that the cli library needs: the
 // command, its flags as -name=value, "--", the arguments. Users can write flags
-// with one or two dashes, before or after the arguments.
+// with one or two dashes, before or after the arguments. For example:
+//
+//	ballast plan prod --out p.plan  ->  ballast plan -out=p.plan -- prod
 func reorderArgs(app *cli.App, args []string) []string {
 	if len(args) < 2 {
 		return args
@@ -30,7 +32,8 @@ func reorderArgs(app *cli.App, args []string) []string {
 	if command == nil {
 		return args
 	}
-	ordered := args[:2:2]
+	programAndCommand := slices.Clip(args[:2])
+	ordered := programAndCommand
 	var arguments []string
 	for rest := args[2:]; len(rest) > 0; {
 		arg := rest[0]
@@ -39,17 +42,19 @@ func reorderArgs(app *cli.App, args []string) []string {
 			arguments = append(arguments, rest...)
 			break
 		}
-		if len(arg) < 2 || arg[0] != '-' {
+		if arg == "-" || !strings.HasPrefix(arg, "-") {
 			arguments = append(arguments, arg)
 			continue
 		}
 		arg = "-" + strings.TrimLeft(arg, "-")
 		if arg == "-h" || arg == "-help" {
 			// The arguments are dropped, because the library would treat them as help topics.
-			return append(args[:2:2], arg)
+			return append(programAndCommand, arg)
 		}
 		name, _, hasValue := strings.Cut(arg[1:], "=")
-		if f := findFlag(command, name); f != nil && f.TakesValue() && !hasValue {
+		flag := findFlag(command, name)
+		valueIsNextWord := flag != nil && flag.TakesValue() && !hasValue
+		if valueIsNextWord {
 			if len(rest) == 0 {
 				// The library reports the missing value.
 				return append(ordered, arg)
@@ -85,10 +90,12 @@ func findFlag(command *cli.Command, name string) cli.DocGenerationFlag {
 // givenFlags yields the name and the value of each flag on the command line. For a flag without a value, it
 // yields "true".
 func givenFlags(c *cli.Context) iter.Seq2[string, string] {
-	// reorderArgs has put all flags before "--", each as a single word.
-	line := c.Lineage()[1].Args().Tail()
+	appContext := c.Lineage()[1]
+	afterCommand := appContext.Args().Tail()
 	return func(yield func(name, value string) bool) {
-		for _, arg := range line[:slices.Index(line, "--")] {
+		// reorderArgs has put all flags before "--", each as a single word.
+		flags := afterCommand[:slices.Index(afterCommand, "--")]
+		for _, arg := range flags {
 			name, value, hasValue := strings.Cut(strings.TrimPrefix(arg, "-"), "=")
 			if !hasValue {
 				value = "true"
@@ -170,7 +177,11 @@ func hintOr(kind habits.Kind, word, guess string) string {
 }
 
 // invalidValue matches the errors of the flag and cli libraries for an invalid
-// value on the command line or in an environment variable.
+// value on the command line or in an environment variable. The groups are the opening words, the quoted value and
+// the flag's name. The errors begin like these:
+//
+//	invalid value "x" for flag -racks:
+//	could not parse "x" as int value from environment variable "BALLAST_RACKS" for flag racks:
 var invalidValue = regexp.MustCompile(
 	`(?s)^(invalid|could not parse) [a-z ]*("(?:[^"\\]|\\.)*") .*?for (?:flag )?-?([a-z-]+): `)
 
@@ -188,10 +199,10 @@ func explainFlagError(c *cli.Context, err error, inCommand bool) error {
 	if m == nil {
 		return err
 	}
-	quotedValue := m[2]
-	flag := m[3]
+	opening, quotedValue, flag := m[1], m[2], m[3]
+	isFromEnvironment := opening == "could not parse"
 	source := "-" + flag
-	if fromEnvironment := m[1] == "could not parse"; fromEnvironment {
+	if isFromEnvironment {
 		source = envVarsOf(flag)[0]
 	}
 	valid := "a valid value"
@@ -221,8 +232,9 @@ func unknownFlag(command *cli.Command, name string, inCommand bool) error {
 	for _, f := range command.Flags {
 		names = append(names, f.Names()[0])
 	}
-	hint := hintOr(habits.Flag, name, phrase.DidYouMeanAs("-%s", name, names))
-	hint = hintOr(habits.Flag, command.Name+" "+name, hint)
+	guess := phrase.DidYouMeanAs("-%s", name, names)
+	hintForAnyCommand := hintOr(habits.Flag, name, guess)
+	hint := hintOr(habits.Flag, command.Name+" "+name, hintForAnyCommand)
 	return fail("`ballast "+command.Name+"` has no flag "+strconv.Quote("-"+name),
 		"%s`ballast help -full %s` lists its flags.", hint, command.Name)
 }

@@ -38,7 +38,7 @@ func brokerSource(c *cli.Context) (source string, err error) {
 		source = name
 	}
 	for _, name := range sources {
-		if source == "" && c.IsSet(name) {
+		if source == "" && c.IsSet(name) { // Unlike given, IsSet also sees the environment.
 			source = name
 		}
 	}

@@ -58,7 +58,7 @@ func runCancel(c *cli.Context) error {
 	cancelled, markErr := cluster.MarkCancelledChanges(context.WithoutCancel(c.Context))
 	listErr := render.CancelledChanges(c.App.ErrWriter, cancelled, textOptions(c))
 	cluster.WarnOfReturningLeaders(c.Context, result.Canceled)
-	result.Exit = codeAfterWrites(c, result.Exit, printErr, markErr, listErr)
+	result.Exit = printErrorsAfterWrites(c, result.Exit, printErr, markErr, listErr)
 	return exitWithResult(c, result.Exit, result)
 }
 
@@ -95,30 +95,32 @@ func confirmCancel(c *cli.Context, cluster *workflow.Cluster) error {
 	if err != nil {
 		return fail("Cannot read the journal", "%v", err)
 	}
-	chosen, repairs := listMoves(c, moves, snap, recorded)
+	toCancel, cancelledRepairs := listMoves(c, moves, snap, recorded)
 	for _, m := range dirMoves {
 		ours := recorded.HasLogDirMove(m.Request())
 		if ours || c.Bool("all") {
-			chosen++
+			toCancel++
 		}
 		printNotice(c, "  %s (started by %s)", render.LogDirMoveWords(m), render.Initiator(ours))
 	}
 	fmt.Fprintln(c.App.ErrWriter)
-	if len(repairs) > 0 {
+	if len(cancelledRepairs) > 0 {
 		printNotice(c, "After the cancel, writes to %s keep failing, and the repair must copy everything again.",
-			phrase.List("%s", repairs))
+			phrase.List("%s", cancelledRepairs))
 	}
-	return confirm(c, fmt.Sprintf("Cancel %d of these %d moves on %s?", chosen, len(moves)+len(dirMoves), cluster))
+	return confirm(c, fmt.Sprintf("Cancel %d of these %d moves on %s?", toCancel, len(moves)+len(dirMoves), cluster))
 }
 
-// listMoves shows the moves between brokers. It returns how many the command would cancel, and which of them repair
-// partitions that refuse writes.
+// listMoves shows the moves between brokers, and returns how many the command would cancel. It also returns the
+// partitions that refuse writes and whose repair would be cancelled.
 func listMoves(
 	c *cli.Context, moves []state.OngoingReassignment, snap *state.Snapshot, recorded *journal.State,
-) (chosen int, repairs []state.TopicPartition) {
-	minISR, inherited := snap.MinISRs(), recorded.InheritedCopies(snap)
+) (toCancel int, cancelledRepairs []state.TopicPartition) {
+	minISR := snap.MinISRs()
+	inherited := recorded.InheritedCopies(snap)
 	for _, m := range moves {
-		p, target := snap.Partition(m.TopicPartition), state.Without(m.Replicas, m.Removing)
+		p := snap.Partition(m.TopicPartition)
+		target := state.Without(m.Replicas, m.Removing)
 		ours := recorded.OwnsMove(m.TopicPartition, target)
 		isRepair := p != nil && plans.RestoresWrites(snap, p, target, minISR[m.Topic])
 		note := ""
@@ -126,14 +128,14 @@ func listMoves(
 		case inherited[m.TopicPartition] != nil:
 			note = "; continues, because it was given a new target"
 		case isRepair && c.Bool("all"):
-			repairs = append(repairs, m.TopicPartition)
-			chosen++
+			cancelledRepairs = append(cancelledRepairs, m.TopicPartition)
+			toCancel++
 		case isRepair:
 			note = "; continues, because it restores writes"
 		case ours || c.Bool("all"):
-			chosen++
+			toCancel++
 		}
 		printNotice(c, "  %s (started by %s%s)", render.MoveWords(m), render.Initiator(ours), note)
 	}
-	return chosen, repairs
+	return toCancel, cancelledRepairs
 }

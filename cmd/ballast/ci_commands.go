@@ -43,9 +43,11 @@ func (f *commandFilter) Write(text []byte) (int, error) {
 	copied := 0
 	for i, c := range text {
 		if f.endsMarker(c) {
-			escaped = fmt.Appendf(append(escaped, text[copied:i]...), `\u%04x`, c)
+			escaped = append(escaped, text[copied:i]...)
+			escaped = fmt.Appendf(escaped, `\u%04x`, c)
 			copied = i + 1
 		}
+		f.advance(c)
 	}
 	if escaped == nil {
 		return f.stream.Write(text)
@@ -56,12 +58,16 @@ func (f *commandFilter) Write(text []byte) (int, error) {
 	return len(text), nil
 }
 
-// endsMarker takes the next byte, and reports whether it completes a marker.
+// endsMarker reports whether c would complete a marker if it were written next.
 func (f *commandFilter) endsMarker(c byte) bool {
 	endsColons := c == ':' && f.line == spacesAndColon
 	endsHashes := c == '[' && f.hashes == 2
+	return endsColons || endsHashes
+}
 
-	couldBeSpace := c <= ' ' || c > unicode.MaxASCII
+// advance records that c was written.
+func (f *commandFilter) advance(c byte) {
+	couldBeSpace := c <= ' ' || c > unicode.MaxASCII // A byte above ASCII can be part of a Unicode space.
 	isIndent := f.line == onlySpaces && couldBeSpace
 	switch {
 	case c == '\n' || c == '\r':
@@ -79,5 +85,4 @@ func (f *commandFilter) endsMarker(c byte) bool {
 	case !isLetterAfterHashes:
 		f.hashes = 0
 	}
-	return endsColons || endsHashes
 }

@@ -105,7 +105,7 @@ func printCompletions(app *cli.App, current string, before []string) {
 }
 
 // candidates returns the possible next words of a command line. The argument current is the partly typed word
-// at the cursor, and the last argument has the words before it.
+// at the cursor, and the argument before has the earlier words.
 func candidates(app *cli.App, current string, before []string) []candidate {
 	commands := lists.Map(app.Commands, func(c *cli.Command) candidate { return candidate{c.Name, c.Usage} })
 	if len(before) == 0 {
@@ -116,15 +116,14 @@ func candidates(app *cli.App, current string, before []string) []candidate {
 		return nil
 	}
 	line := reorderArgs(app, append([]string{app.Name}, before...))
-	end := slices.Index(line, "--")
-	// The last word is a flag that still needs its value.
-	if end < 0 {
+	endOfFlags := slices.Index(line, "--")
+	if endOfFlags < 0 { // reorderArgs adds no "--" if the last word is a flag that still needs its value.
 		return flagValues(command, before[len(before)-1], "", before)
 	}
 	if flag, _, hasValue := strings.Cut(current, "="); hasValue && strings.HasPrefix(flag, "-") {
 		return flagValues(command, flag, flag+"=", before)
 	}
-	hasArgument := len(line) > end+1
+	hasArgument := len(line) > endOfFlags+1
 	switch {
 	case strings.HasPrefix(current, "-"):
 		dashes := "-"
@@ -132,7 +131,8 @@ func candidates(app *cli.App, current string, before []string) []candidate {
 			dashes = "--"
 		}
 		return lists.Map(command.VisibleFlags(), func(f cli.Flag) candidate {
-			return candidate{dashes + f.Names()[0], strings.ReplaceAll(f.(cli.DocGenerationFlag).GetUsage(), "`", "")}
+			usage := f.(cli.DocGenerationFlag).GetUsage()
+			return candidate{word: dashes + f.Names()[0], help: strings.ReplaceAll(usage, "`", "")}
 		})
 	case hasArgument:
 		return nil

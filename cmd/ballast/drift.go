@@ -67,7 +67,9 @@ func runDrift(c *cli.Context) error {
 	switch {
 	case r.Failed():
 		return exit(exitError)
-	case r.Errored || r.Drifted || (includesTransient && hasTransient):
+	case r.Errored: // The report has not failed, so only teams have errors.
+		return exit(exitChanges)
+	case r.Drifted, includesTransient && hasTransient:
 		return exit(exitChanges)
 	case includesTransient && r.MayHideTransient():
 		return fail("It is unknown whether there are temporary differences",
@@ -80,11 +82,12 @@ func runDrift(c *cli.Context) error {
 // printed, the file keeps its previous time of the last success.
 func writeMetrics(c *cli.Context, r *drift.Report, printed bool) error {
 	file := c.String("metrics")
-	success := time.Now()
-	if (r.Failed() || !printed) && file != "" {
+	lastSuccess := time.Now()
+	succeeded := printed && !r.Failed()
+	if !succeeded && file != "" {
 		// If the file does not exist, there has been no success yet.
 		metrics, _ := os.ReadFile(file)
-		success = drift.LastSuccess(metrics)
+		lastSuccess = drift.LastSuccess(metrics)
 	}
-	return files.Metrics.Write(c.App.Writer, file, func(w io.Writer) error { return r.WriteMetrics(w, success) })
+	return files.Metrics.Write(c.App.Writer, file, func(w io.Writer) error { return r.WriteMetrics(w, lastSuccess) })
 }

@@ -34,7 +34,8 @@ func electCommand() *cli.Command {
 }
 
 func runElect(c *cli.Context) error {
-	cluster, err := workflow.Open(c.Context, optionsOf(c, pathArgument(c)), "apply")
+	const extraBlock = "apply" // This block limits the rate of elections.
+	cluster, err := workflow.Open(c.Context, optionsOf(c, pathArgument(c)), extraBlock)
 	if err != nil {
 		return err
 	}
@@ -52,7 +53,8 @@ func runElect(c *cli.Context) error {
 		return err
 	}
 	demoted := cluster.Demoted()
-	if n, err := confirmElections(c, cluster, snap, chosen, demoted); err != nil || n == 0 {
+	electable, err := confirmElections(c, cluster, snap, chosen, demoted)
+	if err != nil || electable == 0 {
 		return err
 	}
 	isWanted := func(topic string, leader state.BrokerID) bool {
@@ -64,7 +66,8 @@ func runElect(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	result.Exit = codeAfterWrites(c, result.Exit, render.ElectResult(c.App.Writer, result, textOptions(c)))
+	printErr := render.ElectResult(c.App.Writer, result, textOptions(c))
+	result.Exit = printErrorsAfterWrites(c, result.Exit, printErr)
 	return exitWithResult(c, result.Exit, result)
 }
 

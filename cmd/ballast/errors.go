@@ -42,6 +42,6 @@ func printError(app *cli.App, err error) int {
 	d := diag.FromError(err, "")
 	width := terminalWidth(app.ErrWriter)
 	o := hclfile.PrintOptions{Color: usesColor(app, app.ErrWriter), Width: width, WrapsSummary: width > 0}
-	invocationOf(app).Loaded.Print(app.ErrWriter, completed(app, d), o)
+	invocationOf(app).Loaded.Print(app.ErrWriter, completeRemedies(app, d), o)
 	return exitError
 }

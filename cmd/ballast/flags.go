@@ -247,7 +247,8 @@ func prefixPattern(prefix string) string {
 func targets(c *cli.Context) []string {
 	var all []string
 	for _, value := range c.StringSlice("target") {
-		for target := range strings.Lines(nextTarget.ReplaceAllString(value, "\n$1")) {
+		onePerLine := nextTarget.ReplaceAllString(value, "\n$1")
+		for target := range strings.Lines(onePerLine) {
 			// A target with a colon can name a principal, whose commas and spaces separate nothing.
 			if strings.Contains(target, ":") {
 				all = append(all, strings.TrimSpace(target))

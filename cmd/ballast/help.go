@@ -1,7 +1,6 @@
 package main
 
 import (
-	"cmp"
 	"fmt"
 	"io"
 	"slices"
@@ -59,9 +58,10 @@ func runHelp(c *cli.Context) error {
 	case command == nil:
 		names := append(sectionNames(), lists.Map(c.App.Commands, func(c *cli.Command) string { return c.Name })...)
 		guess := phrase.DidYouMeanAs("%q", name, append(names, diag.WarningCodes()...))
+		hintForBlock := hintOr(habits.Name, name, guess)
 		return fail("Unknown command or block "+phrase.Quote(name),
 			"%s`ballast help` lists the commands. `ballast help language` lists the blocks.",
-			hintOr(habits.Command, name, hintOr(habits.Name, name, guess)))
+			hintOr(habits.Command, name, hintForBlock))
 	}
 	if !c.Bool("full") {
 		return printShortHelp(c.App.Writer, command)
@@ -122,7 +122,11 @@ func init() {
 
 // helpOptions returns the layout of help on a stream.
 func helpOptions(w io.Writer) layout.Options {
-	return layout.Options{Width: min(helpWidth, cmp.Or(terminalWidth(w), helpWidth))}
+	width := helpWidth
+	if isTerminal(w) {
+		width = min(width, terminalWidth(w))
+	}
+	return layout.Options{Width: width}
 }
 
 func printAppHelp(w io.Writer, app *cli.App) error {
@@ -165,21 +169,24 @@ func printCommandHelp(w io.Writer, c *cli.Command, flags []cli.Flag) error {
 // writeDescription wraps paragraphs. Indented lines below a heading form a list. Each item has a term, such as an
 // example, optionally followed by a tab and an explanation.
 func writeDescription(t *layout.Writer, text string) {
-	const longestTerm = 44 // The explanation of a longer term gets its own line.
+	const maxTermWidth = 44 // If a list has a wider term, each explanation in that list gets its own line.
 	for paragraph := range strings.SplitSeq(text, "\n\n") {
-		items := strings.Split(paragraph, "\n  ")
+		parts := strings.Split(paragraph, "\n  ")
+		prose, items := parts[0], parts[1:]
 		t.Blank()
-		t.Wrapped("", strings.ReplaceAll(items[0], "\n", " "))
+		t.Wrapped("", strings.ReplaceAll(prose, "\n", " "))
 		width := 0
-		for _, item := range items[1:] {
-			width = max(width, strings.Index(item, "\t"))
+		for _, item := range items {
+			if term, _, isExplained := strings.Cut(item, "\t"); isExplained {
+				width = max(width, len(term))
+			}
 		}
-		for _, item := range items[1:] {
+		for _, item := range items {
 			term, explanation, _ := strings.Cut(item, "\t")
 			switch {
 			case explanation == "":
 				t.Verbatim("  %s", term)
-			case width > longestTerm:
+			case width > maxTermWidth:
 				t.Verbatim("  %s", term)
 				t.Wrapped("      ", explanation)
 			default:
@@ -200,10 +207,10 @@ func flagHelp(f cli.Flag) (name, usage string) {
 		name = name + " " + value
 		usage = before + value + rest
 	}
-	d := doc.GetDefaultText()
-	hasDefault := d != "" && d != "0" && doc.TakesValue()
+	defaultText := doc.GetDefaultText()
+	hasDefault := defaultText != "" && defaultText != "0" && doc.TakesValue()
 	if hasDefault && !strings.Contains(usage, "default:") {
-		usage += " (default: " + strings.Trim(d, `"`) + ")"
+		usage += " (default: " + strings.Trim(defaultText, `"`) + ")"
 	}
 	return name, usage
 }

@@ -60,7 +60,8 @@ func runImport(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	blocks, files := importedBlocks(r.Topics, r.Principals, r.Values), phrase.Count(len(r.Files), "file")
+	blocks := importedBlocks(r.Topics, r.Principals, r.Values)
+	files := phrase.Count(len(r.Files), "file")
 	done := fmt.Sprintf("Imported %s into %s.", blocks, files)
 	if o.Update {
 		done = fmt.Sprintf("Updated %s in %s.", blocks, files)
@@ -73,7 +74,7 @@ func runImport(c *cli.Context) error {
 	}
 	in := invocationOf(c.App)
 	if r.SavedConnection {
-		in.Options.Connect = workflow.ConnectFlags{}
+		in.Options.Connect = workflow.ConnectFlags{} // The files now have these settings, so the suggestion omits them.
 	}
 	printNotice(c, "%s\nNext: `%s`, which %s.", done, in.Suggest("plan"), next)
 	return nil
@@ -84,9 +85,13 @@ func runImport(c *cli.Context) error {
 func importedBlocks(topics, principals int, values map[string]int) string {
 	counts := render.NonEmpty(render.CountIfAny("%s", topics, "topic"), render.CountIfAny("%s", principals, "principal"))
 	for _, kind := range state.ValueKinds {
-		if n := values[kind.Block]; n > 0 && kind.IsSingle {
+		n := values[kind.Block]
+		if n == 0 {
+			continue
+		}
+		if kind.IsSingle {
 			counts = append(counts, "the "+kind.Noun)
-		} else if n > 0 {
+		} else {
 			counts = append(counts, phrase.Count(n, kind.Block))
 		}
 	}

@@ -37,7 +37,7 @@ func runInit(c *cli.Context) error {
 		printNotice(c, "You did not pass -bootstrap, so the new file assumes a three-broker cluster at localhost:9092. "+
 			"Check the bootstrap address and the defaults block.")
 	}
-	in.Options.Connect = workflow.ConnectFlags{} // The new file has these settings.
+	in.Options.Connect = workflow.ConnectFlags{} // The new file has these settings, so the suggestions omit them.
 	printNotice(c, "Next: declare topics in that file, then run `%s`.", in.Suggest("plan"))
 	if result.Topics > 0 {
 		printNotice(c, "To declare the cluster's %s, run `%s`.",

@@ -26,18 +26,22 @@ func main() {
 // tuneGarbageCollection delays the first collection until the program uses 128 MB, which makes small plans
 // fast. After that it collects more often than Go's default, so that large plans fit into small containers.
 func tuneGarbageCollection() {
-	const percent, off = 55, -1
+	const (
+		percent           = 55
+		off               = -1
+		firstCollectionAt = 128 << 20
+	)
 	if os.Getenv("GOMEMLIMIT") != "" {
 		debug.SetGCPercent(percent)
 		return
 	}
 	debug.SetGCPercent(off)
-	noLimit := debug.SetMemoryLimit(128 << 20)
-	// The object is garbage at once, so the cleanup runs after the first collection.
-	runtime.AddCleanup(new(*int), func(limit int64) {
+	previousLimit := debug.SetMemoryLimit(firstCollectionAt)
+	garbage := new(*int) // Nothing keeps this object alive, so its cleanup runs after the first collection.
+	runtime.AddCleanup(garbage, func(limit int64) {
 		debug.SetGCPercent(percent)
 		debug.SetMemoryLimit(limit)
-	}, noLimit)
+	}, previousLimit)
 }
 
 // tunesGarbageCollection is false in tests, and if the user has set GOGC.
@@ -47,7 +51,10 @@ var tunesGarbageCollection bool
 // so memory matters more than speed. The returned event handler checks again at the start of the run, since a resumed
 // plan is read only then.
 func saveMemoryInLargeRun(next func(event.Event)) func(event.Event) {
-	const largeHeap, percent = 250 << 20, 15
+	const (
+		largeHeap = 250 << 20
+		percent   = 15
+	)
 	check := func() {
 		var memory runtime.MemStats
 		runtime.ReadMemStats(&memory)
@@ -140,6 +147,6 @@ func run(args []string, in io.Reader, out, errOut io.Writer) int {
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
-	context.AfterFunc(ctx, stop)
+	context.AfterFunc(ctx, stop) // After the first signal, signals have their default effect again.
 	return printError(app, app.RunContext(ctx, reorderArgs(app, args)))
 }

@@ -81,8 +81,8 @@ func invocationOf(app *cli.App) workflow.Invocation {
 	return workflow.Invocation{Options: workflow.Options{Dir: "."}, Loaded: config.Empty()}
 }
 
-// completed returns diagnostics whose remedies fit the situation.
-func completed(app *cli.App, diags ...diag.Diagnostic) []diag.Diagnostic {
+// completeRemedies returns the diagnostics with suggested commands that fit this invocation, such as its DIR and flags.
+func completeRemedies(app *cli.App, diags ...diag.Diagnostic) []diag.Diagnostic {
 	return lists.Map(diags, func(d diag.Diagnostic) diag.Diagnostic {
 		d.Remedies = lists.Map(d.Remedies, invocationOf(app).Complete)
 		return d
@@ -97,7 +97,7 @@ func (r stderrReporter) Loaded(in workflow.Invocation) { r.c.App.Metadata[invoca
 func (r stderrReporter) Notice(text string) { printNotice(r.c, "%s", text) }
 
 func (r stderrReporter) Diagnostics(loaded *config.Loaded, diags []diag.Diagnostic) {
-	loaded.Print(r.c.App.ErrWriter, completed(r.c.App, diags...), diagnosticOptions(r.c))
+	loaded.Print(r.c.App.ErrWriter, completeRemedies(r.c.App, diags...), diagnosticOptions(r.c))
 }
 
 func (r stderrReporter) GroupedDiagnostics(loaded *config.Loaded, diags []diag.Diagnostic) {

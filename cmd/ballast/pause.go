@@ -56,7 +56,8 @@ func runPause(c *cli.Context) error {
 	length := cmp.Or(c.Duration("for"), defaultPause)
 	lacksController := false
 	if c.IsSet("lock-timeout") {
-		cluster.Client.LimitWaitForController(0)
+		const asForSlowBroker = 0 // With -lock-timeout, the user is willing to wait for a slow controller.
+		cluster.Client.LimitWaitForController(asForSlowBroker)
 	} else {
 		lacksController = !cluster.CheckController(c.Context)
 	}
@@ -75,7 +76,7 @@ func runPause(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	// An urgent run must not wait for the lock while this command reads the disks.
+	// Release the lock now, so that an urgent run does not have to wait while WarnOfUnguardedDisks reads the disks.
 	closeErr := cluster.Journal.Close()
 	localJournal := ""
 	if cluster.Config.Journal.Backend != config.KafkaJournal || c.String("local-journal") != "" {
@@ -85,7 +86,7 @@ func runPause(c *cli.Context) error {
 	if !lacksController {
 		cluster.WarnOfUnguardedDisks(c.Context, length)
 	}
-	result.Exit = codeAfterWrites(c, result.Exit, closeErr, printErr)
+	result.Exit = printErrorsAfterWrites(c, result.Exit, closeErr, printErr)
 	return exitWithResult(c, result.Exit, result)
 }
 
@@ -115,7 +116,8 @@ func runUnpause(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	code := codeAfterWrites(c, apply.ExitDone, render.UnpauseResult(c.App.Writer, result, textOptions(c)))
+	printErr := render.UnpauseResult(c.App.Writer, result, textOptions(c))
+	code := printErrorsAfterWrites(c, apply.ExitDone, printErr)
 	return exitWithResult(c, code, result)
 }
 
@@ -124,9 +126,12 @@ func withStopTimeout(env apply.Env) apply.Env {
 	return env
 }
 
-// onlyWarnings returns the options for a short command. In a text log, its events would only repeat its result.
+// onlyWarnings returns the options for a short command, whose events would only repeat the result. A text log then
+// shows only warnings. A JSON log is not affected.
 func onlyWarnings(c *cli.Context) render.EventOptions {
 	o := eventOptions(c)
-	o.Quiet = o.Quiet || !o.JSON
+	if !o.JSON {
+		o.Quiet = true
+	}
 	return o
 }

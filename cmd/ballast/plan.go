@@ -72,7 +72,8 @@ func runPlan(c *cli.Context) error {
 	if out != "" && o.Dir != "." {
 		planned.Plan.Config.Dir = o.Dir
 	}
-	if planned.Snapshot != nil {
+	madePlan := planned.Snapshot != nil // The snapshot is nil if the cluster was not read.
+	if madePlan {
 		write := func(w io.Writer) error { return writePlan(w, planned.Plan) }
 		if err := files.Plan.Write(c.App.Writer, out, write); err != nil {
 			return err
@@ -89,7 +90,7 @@ func runPlan(c *cli.Context) error {
 		fmt.Fprintln(c.App.ErrWriter)
 		printErrors(c, in.Loaded, planned.Plan)
 	}
-	if out != "" && planned.Snapshot != nil {
+	if out != "" && madePlan {
 		printNotice(c, "\nSaved to %s. %s", strconv.Quote(out), nextAfterSaving(in, planned.Plan, out))
 	} else if out != "" {
 		printNotice(c, "\nNo plan was made, so %s was not written.", strconv.Quote(out))
@@ -134,7 +135,7 @@ func printWithSource(c *cli.Context, loaded *config.Loaded, diags []diag.Diagnos
 		diags = render.MergeSimilar(diags)
 	}
 	if len(diags) > 0 {
-		loaded.Print(c.App.ErrWriter, completed(c.App, diags...), diagnosticOptions(c))
+		loaded.Print(c.App.ErrWriter, completeRemedies(c.App, diags...), diagnosticOptions(c))
 	}
 }
 

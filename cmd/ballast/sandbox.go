@@ -76,18 +76,24 @@ func runSandbox(c *cli.Context) error {
 	if err := checkLoopback(c.String("listen")); err != nil {
 		return err
 	}
+	speed := c.Float64("speed")
+	isValidSpeed := speed > 0 && speed <= workflow.MaxSpeed
+	if !isValidSpeed {
+		return fail("Invalid -speed", "Use a number above 0 and up to %d. A speed of 1 is real time.", workflow.MaxSpeed)
+	}
 	snap, err := sandboxSnapshot(c)
 	if err != nil {
 		return err
 	}
-	o := sandbox.Options{Listen: c.String("listen"), Snapshot: snap, Speed: c.Float64("speed"), Link: linkOf(c)}
+	o := sandbox.Options{Listen: c.String("listen"), Snapshot: snap, Speed: speed, Link: linkOf(c)}
 	o.Behaviors = lists.Map(c.StringSlice("behave"), func(name string) sandbox.Behavior { return sandbox.Behavior(name) })
 	box, err := sandbox.Start(o)
 	if err != nil {
 		return fail("Cannot start the sandbox", "%v", err)
 	}
 	defer box.Close()
-	link := cmp.Or(linkOf(c), box.WideLink(0))
+	const noCopies = 0
+	link := cmp.Or(linkOf(c), box.WideLink(noCopies))
 	printNotice(c, "The sandbox is ready, with network links of %s/s. Press Ctrl-C to stop it.", phrase.Bytes(link))
 	fmt.Fprintln(c.App.Writer, strings.Join(box.Bootstrap(), ","))
 	<-c.Done()
@@ -107,9 +113,6 @@ func checkLoopback(listen string) error {
 
 // sandboxSnapshot returns the state in which the sandbox starts.
 func sandboxSnapshot(c *cli.Context) (*state.Snapshot, error) {
-	if speed := c.Float64("speed"); !(speed > 0 && speed <= workflow.MaxSpeed) {
-		return nil, fail("Invalid -speed", "Use a number above 0 and up to %d. A speed of 1 is real time.", workflow.MaxSpeed)
-	}
 	file := c.String("snapshot")
 	if file == "" {
 		racks := c.Int("racks")
@@ -144,7 +147,9 @@ const maxSandboxBrokers = 1_000
 
 // emptyCluster returns a cluster without topics.
 func emptyCluster(brokers, racks int) (*state.Snapshot, error) {
-	if brokers < 1 || brokers > maxSandboxBrokers || racks < 0 || racks > brokers {
+	validBrokers := 1 <= brokers && brokers <= maxSandboxBrokers
+	validRacks := 0 <= racks && racks <= brokers
+	if !validBrokers || !validRacks {
 		return nil, fail(fmt.Sprintf("Cannot put %d brokers into %d racks", brokers, racks),
 			"Use 1 to %d brokers, and no more racks than brokers.", maxSandboxBrokers)
 	}

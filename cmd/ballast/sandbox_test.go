@@ -20,7 +20,6 @@ func TestSandboxesHaveTheirOwnClusterIDs(t *testing.T) {
 
 func TestAnEmptySandboxGetsTheIDOfItsPort(t *testing.T) {
 	flags := flag.NewFlagSet("sandbox", flag.ContinueOnError)
-	flags.Float64("speed", 1, "")
 	flags.Int("brokers", 1, "")
 	flags.String("listen", "127.0.0.1:19092", "")
 	snap, err := sandboxSnapshot(cli.NewContext(&cli.App{}, flags, nil))
@@ -31,7 +30,6 @@ func TestAnEmptySandboxGetsTheIDOfItsPort(t *testing.T) {
 
 func TestASmallSandboxHasFewerRacksByDefault(t *testing.T) {
 	flags := flag.NewFlagSet("sandbox", flag.ContinueOnError)
-	flags.Float64("speed", 1, "")
 	flags.Int("brokers", 1, "")
 	flags.Int("racks", 3, "")
 	snap, err := sandboxSnapshot(cli.NewContext(newApp(), flags, nil))

@@ -77,9 +77,9 @@ func runInterruptibly[T any](
 	return result, err
 }
 
-// codeAfterWrites prints the errors of a command that may have changed the cluster, and returns its exit code. Any
-// error makes the code 3, because 1 promises that nothing was written.
-func codeAfterWrites(c *cli.Context, code apply.Exit, errs ...error) apply.Exit {
+// printErrorsAfterWrites prints the errors of a command that may have changed the cluster, and returns the exit code.
+// That is the given code if all errors are nil. Otherwise it is 3, because 1 promises that nothing was written.
+func printErrorsAfterWrites(c *cli.Context, code apply.Exit, errs ...error) apply.Exit {
 	for _, err := range errs {
 		if err != nil {
 			printError(c.App, err)
@@ -89,8 +89,8 @@ func codeAfterWrites(c *cli.Context, code apply.Exit, errs ...error) apply.Exit 
 	return code
 }
 
-// exitWithResult ends a command that has run. A JSON log gets the result as its last line. If the result has a field
-// Exit, that must equal the code.
+// exitWithResult ends a command that has run. The result becomes the last line of a JSON log. If the result has a
+// field Exit, the caller must set that field to code first.
 func exitWithResult(c *cli.Context, code apply.Exit, result any) error {
 	render.NewEvents(c.App.ErrWriter, eventOptions(c)).Result(result)
 	return exit(code)

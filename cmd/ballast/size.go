@@ -86,17 +86,18 @@ func runSize(c *cli.Context) error {
 // sizingInput checks the flags of `ballast size`, and converts them into the calculator's input.
 func sizingInput(c *cli.Context) (in sizing.Input, err error) {
 	retention := 7 * 24 * time.Hour
-	growth := c.Float64("growth")
 	if c.IsSet("retention") {
 		retention = c.Duration("retention")
 	}
+	growth := c.Float64("growth")
+	isValidGrowth := growth >= 1 && growth <= sizing.MaxGrowth
 	switch {
 	case c.String("throughput") == "":
 		return in, fail("-throughput is missing", "Use a rate such as 200MB/s. Usage: %s", c.Command.UsageText)
 	case given(c, "headroom") && c.String("broker-network") == "":
 		return in, fail("-headroom needs -broker-network",
 			"The headroom is a percentage of the rate that you pass with -broker-network.")
-	case !(growth >= 1 && growth <= sizing.MaxGrowth):
+	case !isValidGrowth:
 		return in, fail("Invalid -growth", "Use a number from 1 to %d, such as 1.5 for 50 %% growth.", sizing.MaxGrowth)
 	case retention < time.Second:
 		return in, fail("Invalid -retention", "Use at least 1s, not %s.", retention)
@@ -117,9 +118,9 @@ func sizingInput(c *cli.Context) (in sizing.Input, err error) {
 	}, nil
 }
 
-// rateFlag returns a flag for a rate above 0, such as 50MB/s. The last argument is its default, or "".
-func rateFlag(name, usage, value string) cli.Flag {
-	return withCheck(withDefault(value, stringFlag(name, usage)), func(text string) error {
+// rateFlag returns a flag for a rate above 0, such as 50MB/s. The default can be "".
+func rateFlag(name, usage, defaultRate string) cli.Flag {
+	return withCheck(withDefault(defaultRate, stringFlag(name, usage)), func(text string) error {
 		n, err := units.ParseRate(text)
 		if err == nil && n < 1 {
 			err = errors.New("use a rate above 0, such as 50MB/s")

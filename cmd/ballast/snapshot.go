@@ -40,9 +40,8 @@ func runSnapshot(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	if err := files.Snapshot.Write(c.App.Writer, out, func(w io.Writer) error {
-		return state.Encode(layout.Visible(w), snap)
-	}); err != nil {
+	write := func(w io.Writer) error { return state.Encode(layout.Visible(w), snap) }
+	if err := files.Snapshot.Write(c.App.Writer, out, write); err != nil {
 		return err
 	}
 	if out != files.StandardOutput {

@@ -43,10 +43,13 @@ const (
 	rateWindow = 2 * time.Second
 	// watchEvery is the default of -every.
 	watchEvery = 5 * time.Second
+	// eraseScreen moves a terminal's cursor to the top left, and clears the screen.
+	eraseScreen = "\x1b[H\x1b[2J"
 )
 
 func runStatus(c *cli.Context) error {
-	if c.IsSet("every") && (!c.Bool("watch") || c.Duration("every") < rateWindow) {
+	isValidEvery := c.Bool("watch") && c.Duration("every") >= rateWindow
+	if c.IsSet("every") && !isValidEvery {
 		return fail("Invalid -every", "Use it with -watch, and at least %s.", rateWindow)
 	}
 	if err := checkSource(c); err != nil {
@@ -119,7 +122,7 @@ func watchStatus(c *cli.Context, from status.Source) error {
 			printNotice(c, "Cannot read the cluster: %v", err)
 		default:
 			if clearsScreen {
-				fmt.Fprint(c.App.Writer, "\x1b[H\x1b[2J")
+				fmt.Fprint(c.App.Writer, eraseScreen)
 				err = render.StatusScreen(c.App.Writer, r, textOptions(c))
 			} else {
 				err = printStatus(c, r)
@@ -147,7 +150,7 @@ func printStatus(c *cli.Context, r *status.Report) error {
 		return render.Status(c.App.Writer, r, textOptions(c))
 	}
 	d := statusDocument{Format: "ballast-status", Version: 1, Tool: toolName(), Report: r}
-	if c.Bool("watch") {
+	if c.Bool("watch") { // Each report is one line.
 		return json.NewEncoder(layout.Visible(c.App.Writer)).Encode(d)
 	}
 	return printJSON(c, d)

@@ -52,29 +52,30 @@ const noColorKey = "no color"
 // readNoColor records -no-color, and removes it if it precedes the command. As in Terraform, the flag is read
 // before all others, so it can come anywhere, and also applies to errors about the command line.
 func readNoColor(app *cli.App, args []string) (rest []string) {
-	isOn, _ := strconv.ParseBool(os.Getenv(envVarsOf("no-color")[0])) // The cli library reports invalid values.
+	noColor, _ := strconv.ParseBool(os.Getenv(envVarsOf("no-color")[0])) // The cli library reports invalid values.
 	for i, arg := range args {
 		name, text, _ := strings.Cut(arg, "=")
 		value, err := strconv.ParseBool(cmp.Or(text, "true"))
-		isNoColor := name == "-no-color" || name == "--no-color"
+		nameMatches := name == "-no-color" || name == "--no-color"
 		flagsHaveEnded := slices.Contains(args[:i], "--")
-		isFlag := isNoColor && err == nil && !flagsHaveEnded
-		if isFlag {
-			isOn = value
+		isNoColorFlag := nameMatches && err == nil && !flagsHaveEnded
+		if isNoColorFlag {
+			noColor = value
 		}
 		precedesCommand := len(rest) <= 1 // So far, rest has at most the program's name.
-		isRemoved := isFlag && precedesCommand
-		if !isRemoved {
-			rest = append(rest, arg)
+		if isNoColorFlag && precedesCommand {
+			continue
 		}
+		rest = append(rest, arg)
 	}
-	app.Metadata = map[string]any{noColorKey: isOn}
+	app.Metadata = map[string]any{noColorKey: noColor}
 	return rest
 }
 
-// usesColor reports whether to use colours on a stream. It must be a terminal, TERM must not be "dumb", and
-// neither -no-color nor NO_COLOR must be set (see no-color.org).
+// usesColor reports whether to use colours on a stream. For NO_COLOR, see no-color.org.
 func usesColor(app *cli.App, stream any) bool {
 	noColor, _ := app.Metadata[noColorKey].(bool)
-	return !noColor && isTerminal(stream) && os.Getenv("NO_COLOR") == "" && os.Getenv("TERM") != "dumb"
+	isTurnedOff := noColor || os.Getenv("NO_COLOR") != ""
+	canShowColor := isTerminal(stream) && os.Getenv("TERM") != "dumb"
+	return canShowColor && !isTurnedOff
 }

@@ -68,6 +68,6 @@ func clearThrottles(c *cli.Context, cluster *workflow.Cluster) error {
 		return err
 	}
 	_, printErr := fmt.Fprintf(c.App.Writer, "Removed %s.\n", phrase.Count(len(removed), "throttle"))
-	code := codeAfterWrites(c, apply.ExitDone, err, printErr)
+	code := printErrorsAfterWrites(c, apply.ExitDone, err, printErr)
 	return exitWithResult(c, code, removed)
 }

@@ -43,7 +43,7 @@ func runValidate(c *cli.Context) (err error) {
 }
 
 func printValidation(c *cli.Context, v workflow.Validation) error {
-	// Only the topics that fail at the same line share a message, so that each line to edit is shown.
+	// Similar diagnostics are merged only if they are about the same line, so that the user sees every line to edit.
 	place := func(d diag.Diagnostic) string { return fmt.Sprint(d.File, ":", d.Line, d.Clusters) }
 	var shown []diag.Diagnostic
 	for _, atLine := range lists.GroupBy(v.Diagnostics, place) {

@@ -45,7 +45,7 @@ type watchdog struct {
 	events  *render.Events
 	tracker waits.Tracker
 	began   time.Time
-	// expectsSilence is true if the user has asked for rare output. Only slow waits are then reported.
+	// expectsSilence is true if the user has passed -quiet or -watch. Only slow waits are then reported.
 	expectsSilence bool
 
 	// mutex is held during each write, and guards the fields below.
@@ -57,7 +57,8 @@ type watchdog struct {
 	isMidLine bool
 }
 
-// startWatchdog replaces the command's streams and context with ones that a new watchdog sees.
+// startWatchdog starts a watchdog. It wraps the command's streams to see the output, and the command's context to
+// learn what the command waits for.
 func startWatchdog(c *cli.Context) (stop func()) {
 	w := &watchdog{
 		stderr:         c.App.ErrWriter,
@@ -119,7 +120,8 @@ func (w *watchdog) reportIfDue() {
 // dueMessage returns the line to print now, or "".
 func (w *watchdog) dueMessage() string {
 	silence := time.Since(w.lastOutput)
-	if silence < slowWait || time.Since(w.lastReport) < maxSilence {
+	reportedRecently := time.Since(w.lastReport) < maxSilence
+	if silence < slowWait || reportedRecently {
 		return ""
 	}
 	wait, isWaiting := w.tracker.Oldest()
