@@ -93,8 +93,8 @@ func HCLFiles(target string) ([]string, error) {
 	return names, nil
 }
 
-// HasConfiguration reports whether a directory has configuration files. It is also true for a file, so that
-// loading reports that mistake.
+// HasConfiguration reports whether a directory has configuration files. It is also true if dir is a file. The
+// caller then tries to load it, and gets an error that explains the mistake.
 func HasConfiguration(dir string) bool {
 	if info, err := os.Stat(dir); err == nil && !info.IsDir() {
 		return true

@@ -18,8 +18,8 @@ import (
 	"ballast/state"
 )
 
-// Output is a kind of document that a command writes to the file that a flag names. It never overwrites a file
-// of another kind, and replaces files only as a whole.
+// Output is a kind of document that a command can write to a file, such as the plan of `plan -out FILE`. It never
+// overwrites a file of another kind, and replaces files only as a whole.
 type Output struct {
 	// flag is the flag that names the file, such as "-out".
 	flag string
@@ -80,12 +80,14 @@ func (o Output) Check(file string) error {
 	case exists && info.IsDir():
 		return diag.Fail(name+" is a directory",
 			"Nothing was written. Use a file name: %s %s", o.flag, filepath.Join(file, "FILE"))
-	case exists && !info.Mode().IsRegular():
+	case exists && !info.Mode().IsRegular(): // A device or a pipe has no content to protect.
 		return nil
 	case exists && info.Size() > 0:
-		if same, err := o.matchesFile(file); err != nil {
+		isSameKind, err := o.matchesFile(file)
+		if err != nil {
 			return o.cannotWrite(file, err)
-		} else if !same {
+		}
+		if !isSameKind {
 			return diag.Fail(name+" already exists and is not "+o.kind,
 				"The file was not changed. Use another name, or remove the file first.")
 		}
@@ -110,10 +112,13 @@ func (o Output) matchesFile(file string) (bool, error) {
 // Write writes the document that the function encode produces. It does nothing if the name is
 // empty. If Check, encode or the write fails, the old file stays.
 func (o Output) Write(stdout io.Writer, file string, encode func(io.Writer) error) error {
+	if file == "" {
+		return nil
+	}
 	if file == StandardOutput {
 		return encode(stdout)
 	}
-	if err := o.Check(file); err != nil || file == "" {
+	if err := o.Check(file); err != nil {
 		return err
 	}
 	if err := replaceFile(file, o.mode, encode); err != nil {

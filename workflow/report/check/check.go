@@ -62,17 +62,21 @@ func Make(seen Observation, o Options) (*Report, error) {
 	partitions, accepted := c.partitionFindings()
 	controller, otherUnread := missingController(unread)
 	needed, notNeeded := c.unreadFindings(otherUnread)
-	reasons := slices.Concat(controller, c.missingBrokers(), c.quorumFindings(), needed, partitions)
+	quorum := c.lostQuorum()
+	// Voters that are down or lag fail a check of the present health. For a stop, only the majority matters.
+	var voterWarnings []Finding
+	if len(stopping) > 0 {
+		voterWarnings = c.missingVoters()
+	} else if len(quorum) == 0 {
+		quorum = c.missingVoters()
+	}
+	reasons := slices.Concat(controller, c.missingBrokers(), quorum, needed, partitions)
 	if seen.Snapshot.NotOffered.Replicas && len(stopping) > 0 {
 		const summary = "The cluster does not list its replicas, so the effect of a stop is unknown"
 		reasons = []Finding{{Code: NotOffered, Summary: summary}}
 	}
 	r := newReport(seen.Snapshot.ClusterID, seen.Snapshot.TakenAt, o, reasons)
 	r.Without = state.NotNil(stopping)
-	var voterWarnings []Finding
-	if len(stopping) > 0 { // Without a stop, quorumFindings has them.
-		voterWarnings = c.missingVoters()
-	}
 	r.Warnings = state.NotNil(slices.Concat(
 		c.unfinishedDrains(d),
 		c.emptyBrokers(d),
@@ -80,9 +84,9 @@ func Make(seen Observation, o Options) (*Report, error) {
 		accepted,
 		notNeeded,
 		c.notOffered(),
-		c.notChecked(o),
+		c.uncheckedControllers(o),
 	))
-	r.Removable = r.OK && c.areUnused()
+	r.Removable = r.OK && c.stopsOnlyUnusedNodes()
 	r.Unread = unread
 	r.Leaders = state.NotNil(c.leaderChanges())
 	c.addTraffic(r)
@@ -142,8 +146,8 @@ type brokers map[state.BrokerID]broker
 type broker struct {
 	rack  string
 	alive bool
-	// dead is set if the broker is declared dead and does not answer.
-	dead bool
+	// isLost is set if the broker is declared dead and does not answer.
+	isLost bool
 	// noAnswer says why a broker that is listed as alive did not answer. It is nil if the broker answered.
 	noAnswer *state.Unread
 }
@@ -155,13 +159,13 @@ type broker struct {
 func newBrokers(s *state.Snapshot, declared []config.Broker) brokers {
 	all := brokers{}
 	for _, b := range s.Brokers {
-		known := broker{rack: b.Rack, alive: b.Alive}
+		entry := broker{rack: b.Rack, alive: b.Alive}
 		u, isUnread := s.FindUnread(state.PartLogDirs, strconv.Itoa(int(b.ID)))
 		hasNoReply := u.Cause.IsConnectionFailure() || u.Cause == state.CauseDown || u.Cause == ""
 		if isUnread && hasNoReply {
-			known.noAnswer = &u
+			entry.noAnswer = &u
 		}
-		all[b.ID] = known
+		all[b.ID] = entry
 	}
 	for _, d := range declared {
 		b, known := all[d.ID]
@@ -171,7 +175,7 @@ func newBrokers(s *state.Snapshot, declared []config.Broker) brokers {
 		b.rack = cmp.Or(b.rack, d.Rack)
 		answers := b.alive && b.noAnswer == nil
 		if d.Dead && !answers {
-			b.dead = true
+			b.isLost = true
 			b.alive = false
 		}
 		all[d.ID] = b
@@ -214,9 +218,9 @@ func sortedSet[T cmp.Ordered](list []T) []T {
 	return slices.Compact(slices.Sorted(slices.Values(list)))
 }
 
-// areUnused reports whether the nodes to stop have no replicas and no vote in the KRaft quorum. It is false
-// if there are no such nodes.
-func (c checker) areUnused() bool {
+// stopsOnlyUnusedNodes reports whether the nodes to stop have no replicas and no vote in the KRaft quorum.
+// It is false if nothing stops.
+func (c checker) stopsOnlyUnusedNodes() bool {
 	loads := c.Snapshot.Loads()
 	hasReplicas := slices.ContainsFunc(c.stopping, func(id state.BrokerID) bool { return loads[id].Replicas > 0 })
 	votes := slices.ContainsFunc(c.Snapshot.Voters, func(v state.Voter) bool { return c.stops(v.ID) })
@@ -257,7 +261,8 @@ func (c checker) emptyBrokers(d *config.Desired) (warnings []Finding) {
 	return warnings
 }
 
-// missingController is findings.MissingController, with the findings of a check.
+// missingController returns a finding if the unread parts show that the cluster has no controller. It also returns
+// the parts that are unread for other reasons.
 func missingController(unread []state.Unread) (found []Finding, others []state.Unread) {
 	causes, others := findings.MissingController(unread)
 	for _, f := range causes {
@@ -272,9 +277,13 @@ func (c checker) missingBrokers() (found []Finding) {
 	loads := c.Snapshot.Loads()
 	for _, listed := range c.Snapshot.Brokers {
 		id := listed.ID
-		switch b := c.brokers[id]; {
-		case b.dead || c.stops(id):
-		case !b.alive && loads[id].Replicas == 0:
+		b := c.brokers[id]
+		shouldRun := !b.isLost && !c.stops(id)
+		isDownAndEmpty := !b.alive && loads[id].Replicas == 0
+		if !shouldRun || isDownAndEmpty {
+			continue
+		}
+		switch {
 		case !b.alive:
 			found = append(found, Finding{
 				Code:     BrokerDown,
@@ -295,9 +304,9 @@ func (c checker) missingBrokers() (found []Finding) {
 	return found
 }
 
-// quorumFindings checks that a majority of the KRaft voters keeps working (KIP-595). Without a majority, no
-// partition gets a new leader.
-func (c checker) quorumFindings() []Finding {
+// lostQuorum returns a finding if the KRaft voters that keep working are not a majority (KIP-595). Without a majority,
+// no partition gets a new leader.
+func (c checker) lostQuorum() []Finding {
 	var missing []state.BrokerID
 	for _, v := range c.Snapshot.Voters {
 		b, isBroker := c.brokers[v.ID]
@@ -309,10 +318,7 @@ func (c checker) quorumFindings() []Finding {
 	left := len(c.Snapshot.Voters) - len(missing)
 	majority := len(c.Snapshot.Voters)/2 + 1
 	if len(c.Snapshot.Voters) == 0 || left >= majority {
-		if len(c.stopping) > 0 {
-			return nil
-		}
-		return c.missingVoters()
+		return nil
 	}
 	return []Finding{{
 		Code: QuorumLost,
@@ -324,8 +330,7 @@ func (c checker) quorumFindings() []Finding {
 	}}
 }
 
-// missingVoters returns findings about the KRaft voters that are down or lag. These findings fail a check of the
-// present health. They are only warnings for a stop that the quorum survives.
+// missingVoters returns findings about the KRaft voters that are down or lag.
 func (c checker) missingVoters() []Finding {
 	return lists.Map(findings.MissingVoters(c.Snapshot), func(f findings.Finding) Finding {
 		return Finding{Code: VoterDown, Summary: f.Summary, Detail: f.Detail, Brokers: c.Snapshot.MissingVoters()}
@@ -333,13 +338,14 @@ func (c checker) missingVoters() []Finding {
 }
 
 // unreadFindings names the parts that could not be read. Those that the verdict needs fail the check, and the
-// others are warnings. It leaves out what could not be read from a broker that does not answer. Such a broker
-// is either declared dead, or missingBrokers reports it.
+// others are warnings.
 func (c checker) unreadFindings(unread []state.Unread) (needed, notNeeded []Finding) {
 	unread = lists.Filter(unread, func(u state.Unread) bool {
 		id, ofBroker := u.Broker()
-		isOfSilentBroker := ofBroker && c.brokers[id].noAnswer != nil && !c.stops(id)
-		return !isOfSilentBroker || u.What == state.PartMetadata
+		// A broker that does not answer and is not about to stop is either declared dead, or missingBrokers reports it.
+		isCoveredElsewhere := ofBroker && c.brokers[id].noAnswer != nil && !c.stops(id)
+		// Unread metadata is always reported, because the whole verdict rests on the metadata.
+		return !isCoveredElsewhere || u.What == state.PartMetadata
 	})
 	describe := func(list []state.Unread) []Finding {
 		return lists.Map(findings.Unread(list), func(d diag.Diagnostic) Finding {
@@ -368,7 +374,8 @@ func (c checker) needs(u state.Unread) bool {
 		// Log dirs prove that a broker runs, and reveal topics that the metadata hides. Neither can be expected
 		// from a broker that does not answer and is about to stop anyway.
 		id, _ := u.Broker()
-		return !c.stops(id) || c.brokers[id].noAnswer == nil
+		isSilentAndStops := c.brokers[id].noAnswer != nil && c.stops(id)
+		return !isSilentAndStops
 	default:
 		return true
 	}
@@ -387,7 +394,7 @@ func (c checker) notOffered() []Finding {
 	skipIf(s.Lacks(state.ListReassignmentsAPI), "moves in progress")
 	skipIf(s.Lacks(state.DescribeLogDirsAPI), "disks")
 	skipIf(s.LacksConfig(state.MinISRConfig), state.MinISRConfig)
-	// A cluster that lacks only this request uses ZooKeeper, and has no quorum to check.
+	// A cluster that lacks only DescribeQuorum uses ZooKeeper, and has no quorum to check.
 	mayHideQuorum := c.hosted || len(skipped) > 0
 	skipIf(s.Lacks(state.DescribeQuorumAPI) && mayHideQuorum, "the KRaft quorum")
 	if len(skipped) == 0 {
@@ -397,10 +404,10 @@ func (c checker) notOffered() []Finding {
 	return []Finding{{Code: NotOffered, Summary: summary}}
 }
 
-// notChecked warns of the controllers that the check cannot judge. A snapshot file can lack the
+// uncheckedControllers warns of the controllers that the check cannot judge. A snapshot file can lack the
 // controllers. If a rack stops, dedicated controllers could be in it, because Kafka does not report
 // their racks.
-func (c checker) notChecked(o Options) []Finding {
+func (c checker) uncheckedControllers(o Options) []Finding {
 	if c.FromFile && c.Snapshot.Voters == nil {
 		return []Finding{{
 			Code:    Unknown,

@@ -67,6 +67,7 @@ func (c checker) partitionFindings() (reasons, accepted []Finding) {
 	byCode := map[Code][]state.TopicPartition{}
 	for i := range c.Snapshot.Topics {
 		t := &c.Snapshot.Topics[i]
+		// If the cluster does not list its moves, replicas beyond the replication factor are assumed to belong to a move.
 		factor := 0
 		if c.Snapshot.Lacks(state.ListReassignmentsAPI) {
 			factor = c.Snapshot.HostedFactor(t)
@@ -77,20 +78,22 @@ func (c checker) partitionFindings() (reasons, accepted []Finding) {
 			if code := c.outage(t, p); code != "" {
 				byCode[code] = append(byCode[code], name)
 			}
-			if c.lags(p, factor) {
+			hasEnoughInSync := factor > 0 && len(c.inSync(p)) >= factor
+			if !hasEnoughInSync && c.lags(p) {
 				byCode[Lagging] = append(byCode[Lagging], name)
 			}
 		}
 	}
 	for _, words := range partitionWords {
 		list := byCode[words.code]
+		if len(list) == 0 {
+			continue
+		}
 		summary := english.Plural(len(list), words.one, words.many)
 		f := Finding{Code: words.code, Summary: summary, Detail: words.detail, Partitions: list}
-		switch {
-		case len(list) == 0:
-		case f.Code == Accepted:
+		if f.Code == Accepted {
 			accepted = append(accepted, f)
-		default:
+		} else {
 			reasons = append(reasons, f)
 		}
 	}
@@ -104,12 +107,12 @@ func (c checker) outage(t *state.Topic, p *state.Partition) Code {
 	needed := c.Snapshot.RequiredISR(p, max(1, minISR))
 	inSync := c.inSync(p)
 	inSyncAfter := state.Without(inSync, c.stopping)
-	others := state.Without(p.Replicas, c.stopping)
+	replicasAfter := state.Without(p.Replicas, c.stopping)
 
 	// A partition cannot survive if too few replicas remain even though all of them are in sync.
 	// Options.Accept covers only this case. It does not cover an outage for which a replica that is out of
 	// sync is partly to blame.
-	cannotSurvive := len(others) < needed && len(inSyncAfter) == len(others)
+	cannotSurvive := len(replicasAfter) < needed && len(inSyncAfter) == len(replicasAfter)
 	isAccepted := wildcard.MatchAny(c.accept, t.Name)
 	switch {
 	case cannotSurvive && isAccepted:
@@ -143,14 +146,10 @@ func (c checker) inSync(p *state.Partition) (list []state.BrokerID) {
 }
 
 // lags reports whether a partition has a replica that is out of sync on a live broker. As in Kafka's metric
-// UnderReplicatedPartitions, a replica that a move is adding does not count. The argument factor is 0 if the
-// cluster lists its moves. Otherwise it is the topic's replication factor, and any extra replicas are assumed
-// to belong to a move.
-func (c checker) lags(p *state.Partition, factor int) bool {
-	if factor > 0 && len(c.inSync(p)) >= factor {
-		return false
-	}
-	behind := state.Without(state.Without(p.Replicas, p.Adding), c.inSync(p))
+// UnderReplicatedPartitions, a replica that a move is adding does not count.
+func (c checker) lags(p *state.Partition) bool {
+	expected := state.Without(p.Replicas, p.Adding)
+	behind := state.Without(expected, c.inSync(p))
 	return slices.ContainsFunc(behind, func(id state.BrokerID) bool { return c.brokers[id].alive })
 }
 
@@ -188,7 +187,9 @@ func (c checker) addTraffic(r *Report) {
 		b.OutBefore, b.OutAfter = new(before[b.Broker]), new(after[b.Broker])
 	}
 	for _, b := range c.Snapshot.Brokers {
-		if rate, survives := after[b.ID]; survives && (r.Busiest == nil || rate > r.Busiest.NetworkOut) {
+		rate, survives := after[b.ID]
+		isBusiestSoFar := r.Busiest == nil || rate > r.Busiest.NetworkOut
+		if survives && isBusiestSoFar {
 			r.Busiest = &state.Peak{Failed: c.stopping, Broker: b.ID, NetworkOut: rate}
 		}
 	}

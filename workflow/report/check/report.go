@@ -13,7 +13,7 @@ import (
 	"ballast/state"
 )
 
-// Format and Version are in the header of each check document.
+// These values are in the header of each check document.
 const (
 	format  = "ballast-check"
 	version = 1

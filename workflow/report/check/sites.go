@@ -19,12 +19,13 @@ func (all brokers) racksOfSites(declared config.Sites, names []string) (racks []
 			sites := cmp.Or(phrase.List("%q", declared.Names()), "none")
 			return nil, fmt.Errorf("the configuration has no site %q\nIts sites: %s", name, sites)
 		}
-		before := len(racks)
+		hasBrokers := false
 		for _, id := range slices.Sorted(maps.Keys(all)) {
 			b := all[id]
 			switch declared.Of(b.rack) {
 			case name:
 				racks = append(racks, b.rack)
+				hasBrokers = true
 			case "":
 				if b.alive {
 					return nil, fmt.Errorf("broker %d has no known site, so ballast cannot tell whether it is part of site %q\n"+
@@ -32,7 +33,7 @@ func (all brokers) racksOfSites(declared config.Sites, names []string) (racks []
 				}
 			}
 		}
-		if len(racks) == before {
+		if !hasBrokers {
 			ownRacks := phrase.List("%q", declared.Named(name).Racks)
 			return nil, fmt.Errorf("no broker is known to be in site %q\nIts racks: %s", name, ownRacks)
 		}

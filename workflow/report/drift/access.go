@@ -43,9 +43,12 @@ type UndeclaredPrincipal struct {
 	Vital bool `json:"-"`
 }
 
-// AddUndeclaredAccess adds the ACLs that no block manages, as far as the targets select them. If one team declares a
-// principal, the principal's ACLs on another team's resources are drift of that other team. No plan revokes them,
-// because a team's folder must not affect the resources of other teams. Call it before AddOpenChanges.
+// AddUndeclaredAccess adds the ACLs that no block manages, as far as the targets select them. Call it before
+// AddOpenChanges.
+//
+// Most such ACLs are only listed in Principals. They are drift if they give a declared principal access to another
+// team's resources. For example, team shop declares User:shop, and somebody lets that user read a topic of team pay.
+// That ACL is drift of team pay. No plan revokes it, because shop's folder must not affect pay's resources.
 func (r *Report) AddUndeclaredAccess(d *config.Desired, s *state.Snapshot, targets []string) {
 	folders := map[string][]string{}
 	for _, p := range d.Principals {
@@ -55,21 +58,21 @@ func (r *Report) AddUndeclaredAccess(d *config.Desired, s *state.Snapshot, targe
 	r.Principals = undeclaredPrincipals(d, s.Access)
 	for i := range r.Principals {
 		p := &r.Principals[i]
-		own, isDeclared := folders[p.Principal]
+		declaredIn, isDeclared := folders[p.Principal]
 		p.Vital = p.Vital || isDeclared
 		isOfTargetedTeam := func(team string) bool {
 			return isTargeted(plans.AccessAddress(config.Grantee{Principal: p.Principal, Team: team}))
 		}
 		var listed []state.ACL
 		for _, acl := range p.ACLs {
-			var reached []string
+			var reachedTeams []string
 			if isDeclared {
-				reached = teamsReachedBy(d, acl, p.Team, own)
+				reachedTeams = teamsReachedBy(d, acl, p.Team, declaredIn)
 			}
-			if at := slices.IndexFunc(reached, isOfTargetedTeam); at >= 0 {
-				r.Durable = append(r.Durable, crossTeamGrant(acl, reached[at], p.Team))
+			if at := slices.IndexFunc(reachedTeams, isOfTargetedTeam); at >= 0 {
+				r.Durable = append(r.Durable, crossTeamGrant(acl, reachedTeams[at], p.Team))
 			}
-			if len(reached) == 0 && isOfTargetedTeam(p.Team) {
+			if len(reachedTeams) == 0 && isOfTargetedTeam(p.Team) {
 				listed = append(listed, acl)
 			}
 		}
@@ -81,14 +84,17 @@ func (r *Report) AddUndeclaredAccess(d *config.Desired, s *state.Snapshot, targe
 
 // teamsReachedBy returns the teams to whose resources an undeclared ACL gives access. The argument owner is
 // the team that owns all resources of the ACL, or "". For a wider ACL, such as one on "*", the result leaves
-// out the teams in folders, which declare the ACL's principal.
-func teamsReachedBy(d *config.Desired, acl state.ACL, owner string, folders []string) (teams []string) {
+// out the teams whose own folders declare the ACL's principal.
+func teamsReachedBy(d *config.Desired, acl state.ACL, owner string, declaredIn []string) (teams []string) {
 	if owner != "" {
 		return []string{owner}
 	}
+	if acl.Deny || acl.Kind == state.OnCluster {
+		return nil
+	}
 	for _, t := range d.Teams {
 		overlaps := slices.ContainsFunc(t.Topics, func(glob string) bool { return wildcard.Overlap(glob, acl.Glob()) })
-		if overlaps && !acl.Deny && acl.Kind != state.OnCluster && !slices.Contains(folders, t.Name) {
+		if overlaps && !slices.Contains(declaredIn, t.Name) {
 			teams = append(teams, t.Name)
 		}
 	}
@@ -120,7 +126,8 @@ func undeclaredPrincipals(d *config.Desired, live *state.Access) []UndeclaredPri
 	acls := map[config.Grantee][]state.ACL{}
 	for _, acl := range live.ACLs {
 		g := d.GranteeOf(acl)
-		if !managed[g] && !d.IsBrokenTeam(g.Team) && !slices.Contains(live.Reader, acl.Principal) {
+		isOfBallast := slices.Contains(live.Reader, acl.Principal)
+		if !managed[g] && !d.IsBrokenTeam(g.Team) && !isOfBallast {
 			acls[g] = append(acls[g], acl)
 		}
 	}

@@ -23,24 +23,27 @@ func imbalance(p *plans.Plan) []Item {
 	if work == nil {
 		return nil
 	}
-	does := "copy " + phrase.Bytes(work.Bytes)
+	action := "copy " + phrase.Bytes(work.Bytes)
 	if work.Copies == 0 && work.Bytes == 0 {
-		does = "reorder followers"
+		action = "reorder followers"
 		if slices.ContainsFunc(p.Changes, movesLeadersForBalance) {
-			does = "move leaders"
+			action = "move leaders"
 		}
 	}
-	item := Item{Kind: Unbalanced, Detail: "the load is uneven; balancing would " + does}
-	// Balancing is planned on top of the other changes. Until they are applied, balancing alone may find nothing to do.
-	movesOtherwise := func(c plans.Change) bool {
-		return c.Action == plans.Delete || slices.ContainsFunc(c.Assignments, func(a plans.Assignment) bool {
-			return !slices.Equal(a.Before, a.After) && !servesOnlyBalance(c.Topic, &a)
-		})
-	}
-	if !slices.ContainsFunc(p.Changes, movesOtherwise) {
+	item := Item{Kind: Unbalanced, Detail: "the load is uneven; balancing would " + action}
+	// The balancing moves assume that the plan's other changes are made. If those shift the load, too, a command that
+	// only balances may find nothing to do, so it is not suggested.
+	if !slices.ContainsFunc(p.Changes, shiftsLoadForOtherReason) {
 		item.Remedies = toFinish(phrase.BalanceCommand)
 	}
 	return []Item{item}
+}
+
+// shiftsLoadForOtherReason reports whether a change deletes a topic, or assigns replicas for a reason besides balance.
+func shiftsLoadForOtherReason(c plans.Change) bool {
+	return c.Action == plans.Delete || slices.ContainsFunc(c.Assignments, func(a plans.Assignment) bool {
+		return !slices.Equal(a.Before, a.After) && !servesOnlyBalance(c.Topic, &a)
+	})
 }
 
 func movesLeadersForBalance(c plans.Change) bool {

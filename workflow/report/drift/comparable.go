@@ -11,11 +11,15 @@ import (
 )
 
 // Comparable returns a relaxed copy of the configuration, from which the plan for a drift report is made. The
-// planner reports an error if a topic has more partitions than declared, or has too much data to be deleted.
-// It also does so if a hosted cluster has given the topic another replication factor. Such an error would
-// hide the topic's other differences, so the copy drops these requirements. It returns d itself if no topic
-// is affected.
+// copy drops the requirements for which the planner would report an error, because an error hides the topic's other
+// differences. These are the cases:
+//   - A topic has more partitions than declared.
+//   - A hosted cluster has given a topic another replication factor.
+//   - A topic is declared absent, and could have too much data to be deleted.
+//
+// Comparable returns d itself if no topic is affected.
 func Comparable(d *config.Desired, s *state.Snapshot) *config.Desired {
+	const notDeclared = 0
 	out := *d
 	out.Topics = slices.Clone(d.Topics)
 	out.Absent = slices.Clone(d.Absent)
@@ -23,11 +27,11 @@ func Comparable(d *config.Desired, s *state.Snapshot) *config.Desired {
 	for i := range out.Topics {
 		t := &out.Topics[i]
 		if hasExtraPartitions(t, s) {
-			t.Partitions = 0
+			t.Partitions = notDeclared
 			isRelaxed = true
 		}
-		if otherHostedFactor(d, t, s) > 0 {
-			t.ReplicationFactor = 0
+		if hasOtherHostedFactor(d, t, s) {
+			t.ReplicationFactor = notDeclared
 			isRelaxed = true
 		}
 	}
@@ -50,14 +54,15 @@ func hasExtraPartitions(t *config.Topic, s *state.Snapshot) bool {
 	return live != nil && t.Partitions > 0 && len(live.Partitions) > t.Partitions
 }
 
-// otherHostedFactor returns the replication factor that a hosted cluster has given a topic, if it differs from
-// the declared one. Otherwise it returns 0.
-func otherHostedFactor(d *config.Desired, t *config.Topic, s *state.Snapshot) int {
+// hasOtherHostedFactor reports whether a hosted cluster has given a topic another replication factor than declared.
+func hasOtherHostedFactor(d *config.Desired, t *config.Topic, s *state.Snapshot) bool {
 	live := s.Topic(t.Name)
-	if !d.Cluster.Hosted || live == nil || t.ReplicationFactor == 0 || s.HostedFactor(live) == t.ReplicationFactor {
-		return 0
+	if !d.Cluster.Hosted || live == nil {
+		return false
 	}
-	return s.HostedFactor(live)
+	factor := s.HostedFactor(live)
+	bothAreKnown := factor > 0 && t.ReplicationFactor != 0
+	return bothAreKnown && factor != t.ReplicationFactor
 }
 
 // unplannable returns the differences within scope that the plan lacks, because Comparable has dropped their
@@ -65,13 +70,14 @@ func otherHostedFactor(d *config.Desired, t *config.Topic, s *state.Snapshot) in
 func unplannable(d *config.Desired, s *state.Snapshot, scope plans.Scope) (items []Item) {
 	for i := range d.Topics {
 		t := &d.Topics[i]
-		has := func(field plans.Field) bool { return scope.HasKey(plans.TopicKey(t.Name, field, "")) }
-		if live := otherHostedFactor(d, t, s); live > 0 && has(plans.FieldReplicationFactor) {
+		inScope := func(field plans.Field) bool { return scope.HasKey(plans.TopicKey(t.Name, field, "")) }
+		if hasOtherHostedFactor(d, t, s) && inScope(plans.FieldReplicationFactor) {
+			live := s.HostedFactor(s.Topic(t.Name))
 			detail := fmt.Sprintf("replication factor %d, declared %d; the cluster places replicas, so declare %d",
 				live, t.ReplicationFactor, live)
 			items = append(items, Item{Kind: ReplicationFactor, Topic: t.Name, Detail: detail})
 		}
-		if hasExtraPartitions(t, s) && has(plans.FieldPartitions) {
+		if hasExtraPartitions(t, s) && inScope(plans.FieldPartitions) {
 			live := len(s.Topic(t.Name).Partitions)
 			detail := fmt.Sprintf("%d partitions, declared %d; Kafka cannot remove any, so declare %d", live, t.Partitions, live)
 			items = append(items, Item{Kind: Partitions, Topic: t.Name, Count: live - t.Partitions, Detail: detail})

@@ -21,9 +21,9 @@ func servesOnlyBrokers(topic string, a *plans.Assignment) bool {
 	return lists.All(a.ChargedTo(topic), plans.Address.IsBroker)
 }
 
-// reordersFollowers reports whether an assignment changes neither the brokers nor the leader. A finished demotion
+// onlyReordersFollowers reports whether an assignment changes neither the brokers nor the leader. A finished demotion
 // can leave such a difference, because it does not reorder the followers of a moving partition.
-func reordersFollowers(a *plans.Assignment) bool {
+func onlyReordersFollowers(a *plans.Assignment) bool {
 	return state.SameSet(a.Before, a.After) && a.Before[0] == a.After[0] && a.LeaderBefore == a.LeaderAfter
 }
 
@@ -42,14 +42,16 @@ func unfinishedDrains(p *plans.Plan) (items []Item) {
 			if a.EndsDemotion() {
 				continue
 			}
-			for _, cause := range slices.Compact(slices.Sorted(slices.Values(a.Causes))) {
+			distinctCauses := slices.Compact(slices.Sorted(slices.Values(a.Causes)))
+			for _, cause := range distinctCauses {
 				if left[cause] == nil {
 					left[cause] = &work{topics: map[string]bool{}}
 				}
-				left[cause].isLasting = left[cause].isLasting || !reordersFollowers(&a)
-				left[cause].partitions++
-				left[cause].bytes += a.CopySize().Bytes
-				left[cause].topics[c.Topic] = true
+				w := left[cause]
+				w.isLasting = w.isLasting || !onlyReordersFollowers(&a)
+				w.partitions++
+				w.bytes += a.CopySize().Bytes
+				w.topics[c.Topic] = true
 			}
 		}
 	}
@@ -86,7 +88,8 @@ func toFinish(command phrase.Command) []diag.Remedy {
 }
 
 // SuggestRepairs suggests one command that repairs all dead brokers, so that the most urgent partitions move first. It
-// also adds the dead brokers to the commands for other drains, because a move waits if it keeps a dead replica.
+// also adds the dead brokers to the commands for other drains. Otherwise a partition would keep its replica on a dead
+// broker, and its move would have to wait.
 func (r *Report) SuggestRepairs(d *config.Desired) {
 	hasCommand := func(item Item) bool { return item.Kind == Drain && item.Remedies != nil }
 	var dead []state.BrokerID
@@ -109,7 +112,8 @@ func (r *Report) SuggestRepairs(d *config.Desired) {
 func (r *Report) SuggestResume(stopped *plans.Plan) {
 	for i, item := range r.Durable {
 		isRepair := slices.ContainsFunc(item.Remedies, func(r diag.Remedy) bool { return r.Repairs })
-		isPlainDrain := item.Kind == Drain && !isRepair && item.state == ""
+		canFinish := item.unmet == ""
+		isPlainDrain := item.Kind == Drain && !isRepair && canFinish
 		if isPlainDrain && slices.Contains(stopped.Drains(), plans.BrokerAddress(*item.Broker)) {
 			r.Durable[i].Remedies = toFinish(phrase.ResumeCommand)
 		}

@@ -24,38 +24,42 @@ func differencesOf(p *plans.Plan) []Item {
 		_, isEntity := plans.Address(d.Address).Entity()
 		return d.Code == plans.ValuesUnknown && isEntity
 	})
-	var moves topicMoves
+	var moves topicMoves // The edits of one topic are consecutive. This collects the moves of the current topic.
 	for e := range p.Edits() {
 		if e.Change != moves.change {
 			items = append(items, moves.differences()...)
 			moves = topicMoves{change: e.Change, brokers: p.Brokers}
 		}
-		switch {
-		// A missing topic counts as one difference, without its settings. Values that could not be read are
-		// not differences.
-		case e.Change != nil && e.Change.Action == plans.Create && e.Field != plans.FieldExists:
-		case e.Field == plans.FieldACL && aclsUnknown:
-		case e.Field == plans.FieldValue && valuesUnknown:
-		case e.Field == plans.FieldCordon && isCordonUnknown(p, e.Address):
-		case e.Field == plans.FieldReplicas:
+		// A missing topic counts as one difference, without its settings.
+		isSettingOfMissingTopic := e.Change != nil && e.Change.Action == plans.Create && e.Field != plans.FieldExists
+		isLiveValueUnknown := (e.Field == plans.FieldACL && aclsUnknown) ||
+			(e.Field == plans.FieldValue && valuesUnknown) ||
+			(e.Field == plans.FieldCordon && isCordonUnknown(p, e.Address))
+		if isSettingOfMissingTopic || isLiveValueUnknown {
+			continue
+		}
+		if e.Field == plans.FieldReplicas {
 			moves.add(e.Assignment)
-		default:
+		} else {
 			items = append(items, differenceOf(&e)...)
 		}
 	}
 	return append(items, moves.differences()...)
 }
 
-// withUnmet appends the differences that a plan cannot remove to items. It skips temporary differences and
+// withUnmet returns items plus the differences that a plan cannot remove. It skips temporary differences and
 // the balance, since the report already has the health and the load of the cluster.
 func withUnmet(items []Item, unmet []plans.Unmet) []Item {
 	for _, u := range unmet {
 		if u.State == plans.Temporary || u.Key == plans.BalanceKey {
 			continue
 		}
-		item := Item{Kind: Placement, Detail: u.Reason, state: u.State, causes: []plans.Address{u.Address}}
+		item := Item{Kind: Placement, Detail: u.Reason, unmet: u.State, causes: []plans.Address{u.Address}}
 		if id, isBroker := u.Address.Broker(); isBroker {
-			item.Kind, item.Broker, item.Name, item.Detail = Drain, &id, u.Item, u.String()
+			item.Kind = Drain
+			item.Broker = &id
+			item.Name = u.Item
+			item.Detail = u.String()
 		} else {
 			item.Topic, _ = u.Address.Topic()
 		}
@@ -79,7 +83,8 @@ func differenceOf(e *plans.Edit) []Item {
 	adds := e.After == plans.Present
 	switch {
 	case e.Field == plans.FieldExists && adds:
-		item.Kind, item.Count, item.Detail = Missing, e.Change.Partitions.After, "the topic does not exist"
+		item.Kind, item.Detail = Missing, "the topic does not exist"
+		item.Count = e.Change.Partitions.After
 	case e.Field == plans.FieldExists:
 		item.Kind, item.Detail = Present, "the topic exists"
 	case e.Field == plans.FieldPartitions:
@@ -88,7 +93,8 @@ func differenceOf(e *plans.Edit) []Item {
 	case e.Field == plans.FieldReplicationFactor:
 		item.Kind, item.Detail = ReplicationFactor, fmt.Sprintf("replication factor %s, declared %s", e.Before, e.After)
 	case e.Field == plans.FieldConfig:
-		item.Kind, item.Name, item.Detail = Config, e.Item, e.Config.DescribeDrift()
+		item.Kind, item.Detail = Config, e.Config.DescribeDrift()
+		item.Name = e.Item
 	case e.Field == plans.FieldCordon && adds:
 		item.Kind, item.Broker = Cordon, &e.Broker.ID
 		item.Detail = e.Address.Words() + " is not cordoned, although its block has drain = true"
@@ -130,16 +136,19 @@ type topicMoves struct {
 	misplaced, misordered []plans.Assignment
 }
 
+// add collects an assignment, unless it is reported as another kind of difference.
 func (m *topicMoves) add(a *plans.Assignment) {
-	switch {
-	// A new partition is reported as a difference of the kind Partitions.
-	case len(a.Before) == 0:
-	// A changed replication factor is reported once for the whole topic.
-	case len(a.Before) != len(a.After) && m.change.ReplicationFactor != nil:
-	case servesOnlyBalance(m.change.Topic, a), servesOnlyBrokers(m.change.Topic, a):
-	case state.SameSet(a.Before, a.After):
+	isNewPartition := len(a.Before) == 0
+	changesFactor := len(a.Before) != len(a.After) && m.change.ReplicationFactor != nil
+	if isNewPartition || changesFactor {
+		return // The topic has an item of the kind Partitions or ReplicationFactor.
+	}
+	if servesOnlyBalance(m.change.Topic, a) || servesOnlyBrokers(m.change.Topic, a) {
+		return // See imbalance and unfinishedDrains.
+	}
+	if state.SameSet(a.Before, a.After) {
 		m.misordered = append(m.misordered, *a)
-	default:
+	} else {
 		m.misplaced = append(m.misplaced, *a)
 	}
 }
@@ -189,8 +198,8 @@ func (m *topicMoves) describe(a *plans.Assignment) string {
 	return fmt.Sprintf("is on %v, which breaks its replicas rules", a.Before)
 }
 
-// fullestDomain returns the rack or site with the most replicas among those that lose one, and that number of
-// replicas. The number is 0 if none loses a replica.
+// fullestDomain looks at the racks or sites from which an assignment removes a replica. It returns the one that has
+// the most replicas of the partition now, and their number. The number is 0 if no rack or site loses a replica.
 func (m *topicMoves) fullestDomain(a *plans.Assignment, domainOf func(plans.Broker) string) (name string, most int) {
 	before, after := map[string]int{}, map[string]int{}
 	for _, b := range m.brokers {
@@ -202,8 +211,9 @@ func (m *topicMoves) fullestDomain(a *plans.Assignment, domainOf func(plans.Brok
 		}
 	}
 	for _, domain := range slices.Sorted(maps.Keys(before)) {
-		if n := before[domain]; n > after[domain] && n > most {
-			name, most = domain, n
+		losesReplica := after[domain] < before[domain]
+		if losesReplica && before[domain] > most {
+			name, most = domain, before[domain]
 		}
 	}
 	return name, most

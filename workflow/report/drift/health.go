@@ -45,7 +45,7 @@ func (r *Report) addFindings(found []findings.Finding, s *state.Snapshot, scope 
 	var items []Item
 	for _, h := range healthKinds {
 		list := moving
-		if h.code != "" {
+		if h.kind != InFlight {
 			list = findings.PartitionsOf(found, h.code)
 		}
 		items = append(items, itemsByTopic(s, h.kind, h.text, list)...)
@@ -56,8 +56,8 @@ func (r *Report) addFindings(found []findings.Finding, s *state.Snapshot, scope 
 	r.isStanding = map[string]bool{}
 	for _, f := range found {
 		isOfPartitions := f.Kind() == diag.Outage || f.Kind() == diag.Degraded
-		isItem := isOfPartitions || f.Code == findings.BrokerDown || f.Code == findings.LogDirFailed
-		if !isItem && f.Concerns(scope.Has) {
+		isReportedAsItem := isOfPartitions || f.Code == findings.BrokerDown || f.Code == findings.LogDirFailed
+		if !isReportedAsItem && f.Concerns(scope.Has) {
 			r.Warnings = append(r.Warnings, f.Warning())
 			r.isStanding[f.Warning().Key()] = f.IsStanding()
 		}
@@ -95,8 +95,8 @@ func itemsByTopic(s *state.Snapshot, kind Kind, text string, list []state.TopicP
 	return items
 }
 
-// Summarize shortens a list of temporary differences. If the number of topics with the same kind of
-// difference exceeds the limit, it replaces their items with one.
+// Summarize shortens a list of temporary differences. If more than limit topics have the same kind of difference, one
+// item replaces all items of that kind.
 func Summarize(items []Item, limit int) []Item {
 	items = slices.Clone(items)
 	for _, h := range healthKinds {

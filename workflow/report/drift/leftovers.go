@@ -34,20 +34,22 @@ func leftovers(s *state.Snapshot, d *config.Desired) []Item {
 // drain.
 func leftoverCordons(s *state.Snapshot, d *config.Desired) (items []Item) {
 	for _, b := range s.Brokers {
-		switch declared := d.DeclaredBroker(b.ID); {
-		case declared.Drain || declared.Undrain: // The plan compares the cordon of such a broker.
-		case b.Cordoned && len(declared.LogDirs) == 0:
+		declared := d.DeclaredBroker(b.ID)
+		if declared.Drain || declared.Undrain {
+			continue // The plan compares the cordon of such a broker.
+		}
+		if b.Cordoned && len(declared.LogDirs) == 0 {
 			detail := fmt.Sprintf("broker %d is cordoned, but your files do not drain it", b.ID)
 			remedies := []diag.Remedy{findings.Uncordon(b.ID)}
 			items = append(items, Item{Kind: Cordon, Broker: &b.ID, Detail: detail, Remedies: remedies})
-		default:
-			for _, dir := range b.LogDirs {
-				block := declared.LogDirs.At(dir.Path)
-				if dir.Cordoned && !block.Empties() {
-					detail := fmt.Sprintf("log dir %q of broker %d is cordoned; kafka-configs can remove it from cordoned.log.dirs",
-						dir.Path, b.ID)
-					items = append(items, Item{Kind: Cordon, Broker: &b.ID, Name: dir.Path, Detail: detail})
-				}
+			continue
+		}
+		for _, dir := range b.LogDirs {
+			block := declared.LogDirs.At(dir.Path)
+			if dir.Cordoned && !block.Empties() {
+				detail := fmt.Sprintf("log dir %q of broker %d is cordoned; kafka-configs can remove it from cordoned.log.dirs",
+					dir.Path, b.ID)
+				items = append(items, Item{Kind: Cordon, Broker: &b.ID, Name: dir.Path, Detail: detail})
 			}
 		}
 	}
@@ -107,7 +109,7 @@ func lowMinISRs(s *state.Snapshot, d *config.Desired) (items []Item) {
 	return items
 }
 
-// hasDrift reports whether the report has an item in Durable, or a harmful leftover.
+// hasDrift reports whether the report has a lasting difference, a blocked change or a harmful leftover.
 func (r *Report) hasDrift() bool {
 	return len(r.Durable)+len(r.Blocked) > 0 || slices.ContainsFunc(r.Leftovers, func(i Item) bool { return i.harmful })
 }

@@ -35,7 +35,8 @@ func (r *Report) addLogDirs(p *plans.Plan, s *state.Snapshot, d *config.Desired)
 		}
 	}
 	for _, b := range s.Brokers {
-		if len(b.LogDirs) > 1 || slices.ContainsFunc(b.LogDirs, func(dir state.LogDir) bool { return dir.Offline }) {
+		hasFailedDir := slices.ContainsFunc(b.LogDirs, func(dir state.LogDir) bool { return dir.Offline })
+		if len(b.LogDirs) > 1 || hasFailedDir {
 			r.withLogDirs = append(r.withLogDirs, b)
 		}
 		for _, dir := range b.LogDirs {
@@ -45,7 +46,9 @@ func (r *Report) addLogDirs(p *plans.Plan, s *state.Snapshot, d *config.Desired)
 			detail := fmt.Sprintf("log dir %q of broker %d has failed, and the broker has %s",
 				dir.Path, b.ID, phrase.Count(offline[b.ID], "offline replica"))
 			item := Item{Kind: FailedLogDir, Broker: &b.ID, Name: dir.Path, Detail: detail}
-			if offline[b.ID] == 0 && d.DeclaredBroker(b.ID).LogDirs.At(dir.Path).Empties() {
+			isDeclaredEmpty := d.DeclaredBroker(b.ID).LogDirs.At(dir.Path).Empties()
+			isRebuilt := offline[b.ID] == 0
+			if isDeclaredEmpty && isRebuilt {
 				r.Transient = append(r.Transient, item)
 			} else {
 				r.Durable = append(r.Durable, item)

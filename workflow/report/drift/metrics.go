@@ -76,9 +76,7 @@ func oneIf(condition bool) float64 {
 }
 
 func (m metrics) addDrift(r *Report) {
-	if r.Drifted || !r.Errored {
-		m.gauge("ballast_drift", "1 if the cluster differs from its configuration, else 0.", oneIf(r.Drifted))
-	}
+	m.count("ballast_drift", "1 if the cluster differs from its configuration, else 0.", oneIf(r.Drifted), r.Errored)
 	if r.Principals != nil {
 		names := map[string]bool{}
 		for _, p := range r.Principals {
@@ -103,7 +101,9 @@ func (m metrics) addDrift(r *Report) {
 			acls.WithLabelValues(item.Team, sanitizeLabel(item.Principal), string(item.Kind)).Inc()
 		}
 	}
-	for _, c := range r.Blocked { // The removal of a principal's last block has no entry in Durable.
+	// Blocked changes of access are counted separately, because Durable can lack them. That happens if the change
+	// removes a principal's last block.
+	for _, c := range r.Blocked {
 		if c.Address.Block() == "principal" {
 			changes.WithLabelValues("", "", "blocked_access").Inc()
 		}
@@ -138,8 +138,8 @@ func (m metrics) addPending(r *Report) {
 	var oldest int64
 	isRetried := func(c OpenChange) bool { return c.Cause == causePending }
 	pending := slices.Concat(r.Pending, lists.Filter(r.Blocked, isRetried))
-	for _, key := range pending {
-		oldest = max(oldest, key.AgeSeconds)
+	for _, change := range pending {
+		oldest = max(oldest, change.AgeSeconds)
 	}
 	isIncomplete := r.isUnread(state.PartJournal)
 	m.count("ballast_pending_keys", "Merged changes that jobs still try to apply.", float64(len(pending)), isIncomplete)
@@ -164,12 +164,13 @@ func (m metrics) addHealth(r *Report) {
 
 func (m metrics) addLeftovers(r *Report) {
 	byKind := m.vector("ballast_leftovers", "Settings that maintenance may have left behind, by kind.", "kind")
-	for kind, shownBy := range map[Kind][]state.Part{
+	partsNeeded := map[Kind][]state.Part{
 		Cordon:    {state.PartLogDirs},
 		Throttle:  {state.PartBrokerConfig, state.PartTopicConfig, state.PartReassignments},
 		LowMinISR: {state.PartTopicConfig},
-	} {
-		if !r.isUnread(shownBy...) {
+	}
+	for kind, parts := range partsNeeded {
+		if !r.isUnread(parts...) { // Only a complete read can show that there are none.
 			byKind.WithLabelValues(string(kind)).Set(0)
 		}
 	}
@@ -240,8 +241,10 @@ func LastSuccess(file []byte) time.Time {
 	for line := range strings.Lines(string(file)) {
 		if strings.HasPrefix(line, lastSuccess) {
 			fields := strings.Fields(line)
-			if at, err := strconv.ParseFloat(fields[len(fields)-1], 64); err == nil && at > 0 && at < maxSeconds {
-				return time.Unix(int64(at), 0)
+			seconds, err := strconv.ParseFloat(fields[len(fields)-1], 64)
+			isPlausible := 0 < seconds && seconds < maxSeconds
+			if err == nil && isPlausible {
+				return time.Unix(int64(seconds), 0)
 			}
 		}
 	}

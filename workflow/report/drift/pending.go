@@ -27,8 +27,8 @@ type OpenChange struct {
 
 const causePending = "pending"
 
-// AddOpenChanges lists the open changes. Blocked changes count as drift. The other changes need no action, so
-// it removes the differences that they will fix.
+// AddOpenChanges lists the open changes. A blocked change counts as drift. A pending change needs no action, so the
+// differences that it will fix are removed from the report.
 func (r *Report) AddOpenChanges(open []merge.Open, now time.Time) {
 	if len(open) == 0 {
 		return
@@ -127,12 +127,13 @@ func (p pendingChanges) willFix(item *Item) bool {
 	case Cordon, Drain, LogDirMove:
 		return p.movesFor[plans.BrokerAddress(*item.Broker)]
 	case Placement, Order:
+		// Moves for balance are never drift, so they need no pending change.
 		isCovered := func(cause plans.Address) bool { return p.movesFor[cause] || cause == plans.BalanceAddress }
 		return len(item.causes) > 0 && lists.All(item.causes, isCovered)
-	// No merge removes these kinds.
 	case Throttle, LowMinISR, FailedLogDir:
-	// These kinds are temporary anyway.
+		return false // No merge removes these kinds.
 	case DeadBroker, Offline, UnderMinISR, UnderReplicated, Applying, Unbalanced, InFlight, Leader:
+		return false // These kinds are temporary anyway.
 	}
 	return false
 }

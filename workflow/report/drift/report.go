@@ -9,7 +9,7 @@ import (
 	"ballast/state"
 )
 
-// Format and Version are in the header of each drift document.
+// These values are in the header of each drift document.
 const (
 	format  = "ballast-drift"
 	version = 1
@@ -63,8 +63,8 @@ type Report struct {
 	isStanding map[string]bool
 	// withLogDirs has the brokers with several log dirs or a failed one, which get metrics per log dir.
 	withLogDirs []state.Broker
-	// onlyTeamsFail is true if every error belongs to a team, so the report is complete for the other teams.
-	onlyTeamsFail bool
+	// isCompleteForOtherTeams is true if the report has no targets, and every error belongs to a team.
+	isCompleteForOtherTeams bool
 }
 
 // Item is one difference between the cluster and its configuration.
@@ -91,8 +91,8 @@ type Item struct {
 	// acl is set for ACLMissing and ACLSurplus.
 	acl state.ACL
 
-	// state is set if no plan can remove the whole difference now.
-	state plans.UnmetState
+	// unmet says why no plan can remove the whole difference now. It is "" if a plan can.
+	unmet plans.UnmetState
 	// harmful is true for a leftover that counts as drift.
 	harmful bool
 	// isTemporary is true for a difference that the plan would remove, but that does not count as drift.
@@ -127,6 +127,7 @@ const (
 
 // These are the kinds of temporary differences.
 const (
+	// DeadBroker means that a broker is down, whether or not it is declared dead.
 	DeadBroker Kind = "dead_broker"
 	// Offline means that partitions have no leader.
 	Offline         Kind = "offline"
@@ -168,7 +169,7 @@ func Make(tool string, p *plans.Plan, s *state.Snapshot, d *config.Desired) *Rep
 	}
 	for _, item := range withUnmet(differencesOf(p), p.Unmet) {
 		switch {
-		case item.state == plans.Exempt:
+		case item.unmet == plans.Exempt:
 			r.Exempt = append(r.Exempt, item)
 		case item.isTemporary:
 			r.Transient = append(r.Transient, item)
@@ -193,8 +194,8 @@ func Make(tool string, p *plans.Plan, s *state.Snapshot, d *config.Desired) *Rep
 	return r
 }
 
-// hidesNothing reports whether a diagnostic only refuses a change. The report lists that difference anyway.
-func hidesNothing(d diag.Diagnostic) bool {
+// onlyRefusesChange reports whether a diagnostic refuses a change without hiding the difference from the report.
+func onlyRefusesChange(d diag.Diagnostic) bool {
 	if d.LeftOut != "" {
 		return true
 	}
@@ -213,7 +214,7 @@ func hidesNothing(d diag.Diagnostic) bool {
 func (r *Report) addDiagnostics(p *plans.Plan) {
 	for _, d := range p.Diagnostics {
 		switch {
-		case hidesNothing(d):
+		case onlyRefusesChange(d):
 			d.Severity, d.LeftOut = diag.SeverityWarning, ""
 			r.Warnings = append(r.Warnings, d)
 		case d.Severity == diag.SeverityError || plans.HidesDifferences(d):

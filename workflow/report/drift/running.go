@@ -24,7 +24,8 @@ func (r *Report) MarkInProgress(running *plans.Plan) {
 	}
 	durable := []Item{}
 	for _, item := range r.Durable {
-		if !planned[item.changeKey()] || item.state == plans.Blocked {
+		isBeingRemoved := planned[item.changeKey()] && item.unmet != plans.Blocked
+		if !isBeingRemoved {
 			durable = append(durable, item)
 			continue
 		}
@@ -39,8 +40,8 @@ func (r *Report) MarkInProgress(running *plans.Plan) {
 	r.Drifted = r.hasDrift()
 }
 
-// changeKey returns the same text for differences that the same change removes. It ignores the target brokers
-// of a placement, since two plans can choose different ones.
+// changeKey identifies the change that would remove a difference, so that the items of two plans can be matched. It
+// ignores the target brokers of a placement, since the plans can choose different ones.
 func (item Item) changeKey() string {
 	if item.Kind == Placement || item.Kind == Order {
 		return fmt.Sprint(Placement, " ", item.Topic)

@@ -26,12 +26,12 @@ func (r *Report) AddOwners(d *config.Desired, s *state.Snapshot, targets []strin
 			}
 		}
 	}
-	r.onlyTeamsFail = len(targets) == 0
+	r.isCompleteForOtherTeams = len(targets) == 0
 	for _, failure := range r.Diagnostics {
 		if team := plans.Address(failure.Address).Team(d); team != "" {
 			r.BrokenTeams = append(r.BrokenTeams, team)
 		} else {
-			r.onlyTeamsFail = false
+			r.isCompleteForOtherTeams = false
 		}
 	}
 	r.BrokenTeams = lists.SortedUnique(r.BrokenTeams)
@@ -55,7 +55,7 @@ func matcherOf(d *config.Desired, targets []string) func(plans.Address) bool {
 
 // Failed reports whether the report has an error that does not belong to a team. With targets, any error
 // counts.
-func (r *Report) Failed() bool { return r.Errored && !r.onlyTeamsFail }
+func (r *Report) Failed() bool { return r.Errored && !r.isCompleteForOtherTeams }
 
 // countUndeclared counts the topics without a block, including those that need none.
 func countUndeclared(s *state.Snapshot, d *config.Desired) (n int) {

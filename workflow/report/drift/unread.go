@@ -35,8 +35,11 @@ func (r *Report) addUnread(s *state.Snapshot) {
 // already has errors for them.
 func (r *Report) addDeniedValues(d *config.Desired, s *state.Snapshot) {
 	for _, b := range d.Values {
-		set, part := s.Values[b.Block], b.Kind().Part()
-		if set == nil || set.Unreadable == "" || r.isUnread(part) {
+		set := s.Values[b.Block]
+		part := b.Kind().Part()
+		wasRefused := set != nil && set.Unreadable != ""
+		isAlreadyListed := r.isUnread(part)
+		if !wasRefused || isAlreadyListed {
 			continue
 		}
 		cause := state.CauseUnauthorized
@@ -55,12 +58,13 @@ func mayHideDrift(s *state.Snapshot, u state.Unread) bool {
 		return true
 	// A denial does not count, because it is common to have rights only on the declared topics.
 	case state.PartTopic, state.PartTopicConfig:
-		return !u.Cause.IsDenial() && u.Cause != ""
+		mayBeDenial := u.Cause.IsDenial() || u.Cause == "" // An empty cause is unknown.
+		return !mayBeDenial
 	// A list of throttled replicas counts as drift if nothing moves. Without the list of moves, ballast
 	// cannot tell.
 	case state.PartReassignments:
 		return slices.ContainsFunc(s.Topics, func(t state.Topic) bool {
-			return t.Config[state.LeaderList].Value+t.Config[state.FollowerList].Value != ""
+			return t.Config[state.LeaderList].Value != "" || t.Config[state.FollowerList].Value != ""
 		})
 	// Offline replicas on a live broker are a sign of a failed log dir.
 	case state.PartLogDirs:

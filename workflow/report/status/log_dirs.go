@@ -74,12 +74,13 @@ func (p *Progress) addLogDirMove(m plans.LogDirMove, live *state.Partition) {
 	planned := m.Size().Bytes
 	p.Moves++
 	p.Bytes += planned
-	switch {
-	case live == nil:
-	case live.LogDirs.On(m.Broker) == m.To:
+	if live == nil {
+		return
+	}
+	if live.LogDirs.On(m.Broker) == m.To {
 		p.MovesDone++
 		p.BytesDone += planned
-	default:
+	} else {
 		p.BytesDone += min(live.Future[m.Broker].Bytes, planned)
 	}
 }

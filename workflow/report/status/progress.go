@@ -74,16 +74,18 @@ func (p *Progress) addMove(a plans.Assignment, topic *state.Topic) {
 	if topic == nil || int(a.Partition) >= len(topic.Partitions) {
 		return
 	}
-	switch live := &topic.Partitions[a.Partition]; {
-	// This move has not started.
-	case !slices.Equal(live.Target(), a.After):
-	case live.InFlight():
+	live := &topic.Partitions[a.Partition]
+	hasStarted := slices.Equal(live.Target(), a.After)
+	if !hasStarted {
+		return
+	}
+	if live.InFlight() {
 		var copied int64
 		for _, id := range live.Adding {
 			copied += live.Copied[id]
 		}
 		p.BytesDone += min(copied, planned)
-	default:
+	} else {
 		p.MovesDone++
 		p.BytesDone += planned
 	}

@@ -251,7 +251,8 @@ func (rep *Report) describe(snap *state.Snapshot, d *config.Desired, recorded *j
 	rep.ClusterName = cmp.Or(d.Cluster.Name, snap.ClusterName)
 	rep.addMoves(snap, recorded, stored.replicas)
 	causes, others := findings.Triage(d, snap)
-	if rep.Journal != "" && rep.JournalError == "" { // Only the journal says whose moves these are.
+	hasReadJournal := rep.Journal != "" && rep.JournalError == ""
+	if hasReadJournal { // Without the journal, ballast's own moves would look foreign.
 		foreign := lists.Filter(rep.Moves, func(m Move) bool { return !m.Ours })
 		partitions := lists.Map(foreign, func(m Move) state.TopicPartition { return m.TopicPartition })
 		causes = append(findings.StuckMoves(d, snap, partitions), causes...)
@@ -317,7 +318,7 @@ func (rep *Report) readSizes(ctx context.Context, c Cluster, snap *state.Snapsho
 			rep.addUnread(state.PartLogDirs, fmt.Sprint(d.Broker), errs[i])
 			continue
 		}
-		s.brokers[d.Broker] = 0
+		s.brokers[d.Broker] = 0 // An empty broker needs an entry, too, because its size is known.
 		for _, r := range d.Replicas {
 			s.brokers[d.Broker] += r.Bytes
 			if !r.Future {
@@ -380,7 +381,8 @@ func (rep *Report) addMoves(snap *state.Snapshot, recorded *journal.State, sizes
 				c.Bytes = &n
 			}
 			if ofLeader, ok := sizes[replica{tp, p.Leader}]; ok {
-				// With tiered storage, a new replica can skip a part of the leader's log. It may have copied more anyway.
+				// With tiered storage, a new replica can skip a part of the leader's log. If the replica already has more
+				// than it needs, the total grows to match, up to the leader's size.
 				needed := ofLeader - p.Skipped
 				copied := min(ofLeader, sizes[replica{tp, b}])
 				c.Of = new(max(needed, copied))
@@ -396,27 +398,32 @@ func (rep *Report) addRates(previous *Report) {
 	if previous == nil {
 		return
 	}
-	passed := rep.TakenAt.Sub(previous.TakenAt).Seconds()
-	had := map[replica]int64{}
+	seconds := rep.TakenAt.Sub(previous.TakenAt).Seconds()
+	if seconds <= 0 {
+		return
+	}
+	earlierBytes := map[replica]int64{}
 	for _, m := range previous.Moves {
 		for _, c := range m.Copies {
 			if c.Bytes != nil {
-				had[replica{m.TopicPartition, c.Broker}] = *c.Bytes
+				earlierBytes[replica{m.TopicPartition, c.Broker}] = *c.Bytes
 			}
 		}
 	}
 	for _, m := range rep.Moves {
 		for i := range m.Copies {
 			c := &m.Copies[i]
-			before, ok := had[replica{m.TopicPartition, c.Broker}]
-			if !ok || c.Bytes == nil || passed <= 0 || *c.Bytes < before {
+			before, ok := earlierBytes[replica{m.TopicPartition, c.Broker}]
+			hasBothSizes := ok && c.Bytes != nil
+			if !hasBothSizes || *c.Bytes < before {
 				continue
 			}
-			rate := float64(*c.Bytes-before) / passed
+			rate := float64(*c.Bytes-before) / seconds
 			c.Rate = &rate
-			if c.Of != nil && rate > 0 && !c.InSync {
-				left := float64(max(*c.Of-*c.Bytes, 0)) / rate
-				c.Left = &left
+			isCatchingUp := rate > 0 && !c.InSync
+			if isCatchingUp && c.Of != nil {
+				bytesLeft := max(*c.Of-*c.Bytes, 0)
+				c.Left = new(float64(bytesLeft) / rate)
 			}
 		}
 	}

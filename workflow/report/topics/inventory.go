@@ -117,18 +117,20 @@ func Make(d *config.Desired, s *state.Snapshot, o Options) (*Report, error) {
 		}
 		t := describe(d, &s.Topics[i], permissions)
 		t.ManagedBy = usage.ManagerOf(t.Name).Name
-		if slices.Equal(o.Globs, []string{t.Name}) && !o.ByTeam {
+		isAskedForByName := slices.Equal(o.Globs, []string{t.Name})
+		if isAskedForByName && !o.ByTeam {
 			t.Details = detailsOf(d, &s.Topics[i])
 		}
 		isUsed := valueOf(t.Writes) > 0 || valueOf(t.Reads) > 0 || len(s.Topics[i].Members) > 0
 		isMeasured := t.Writes != nil && t.Reads != nil && t.TrafficSeconds >= r.TrafficSeconds
-		switch {
-		case o.Idle && isUsed:
-		case o.Idle && !isMeasured:
-			r.Unmeasured++
-		default:
-			r.Topics = append(r.Topics, t)
+		if o.Idle && isUsed {
+			continue
 		}
+		if o.Idle && !isMeasured {
+			r.Unmeasured++
+			continue
+		}
+		r.Topics = append(r.Topics, t)
 	}
 	if r.Unmeasured > 0 && !hasRates(s) {
 		return nil, errors.New("the traffic is unknown, so ballast cannot find idle topics\nMeasure it with -traffic day")
@@ -181,10 +183,11 @@ func describe(d *config.Desired, t *state.Topic, permissions *state.Authorizer) 
 	users := findings.UsersOf(t)
 	size := t.Size()
 	var stored int64
-	period := time.Duration(math.MaxInt64)
+	shortestPeriod := time.Duration(math.MaxInt64)
 	for i := range t.Partitions {
-		period = min(period, t.Partitions[i].TrafficPeriod)
-		stored += t.Partitions[i].Size.Bytes * int64(len(t.Partitions[i].Target()))
+		p := &t.Partitions[i]
+		shortestPeriod = min(shortestPeriod, p.TrafficPeriod)
+		stored += p.Size.Bytes * int64(len(p.Target()))
 	}
 	row := Topic{
 		Name:              t.Name,
@@ -205,7 +208,7 @@ func describe(d *config.Desired, t *state.Topic, permissions *state.Authorizer) 
 		row.Tiered, row.RemoteBytes = true, ifKnown(remote.Bytes, remote.Known)
 	}
 	if users.Writes.Known && len(t.Partitions) > 0 {
-		row.TrafficSeconds = int64(period.Seconds())
+		row.TrafficSeconds = int64(shortestPeriod.Seconds())
 	}
 	if permissions != nil {
 		row.Writers = permissions.On(state.Resource{Kind: state.OnTopic, Name: t.Name}).Principals(state.OpWrite)
@@ -221,7 +224,7 @@ func ifKnown(n int64, known bool) *int64 {
 	return &n
 }
 
-// valueOf returns the figure that n points to, or -1 if it is unknown.
+// valueOf returns the figure that n points to, or -1 if it is unknown. So an unknown figure is less than any other.
 func valueOf(n *int64) int64 {
 	if n == nil {
 		return -1
@@ -233,7 +236,12 @@ func largestFirst(a, b Load) int { return cmp.Compare(valueOf(b.Bytes), valueOf(
 
 // Sum returns the total load of topics. A figure of the total is unknown if it is unknown for any topic.
 func Sum(topics []Topic) Load {
-	add := func(a, b *int64) *int64 { return ifKnown(valueOf(a)+valueOf(b), a != nil && b != nil) }
+	add := func(a, b *int64) *int64 {
+		if a == nil || b == nil {
+			return nil
+		}
+		return new(*a + *b)
+	}
 	zero := new(int64)
 	sum := Load{Bytes: zero, StoredBytes: zero, Writes: zero, Reads: zero}
 	for _, t := range topics {
@@ -250,12 +258,12 @@ func Sum(topics []Topic) Load {
 }
 
 func byTeam(topics []Topic) []Team {
-	members := map[string][]Topic{}
+	topicsOf := map[string][]Topic{}
 	for _, t := range topics {
-		members[t.Team] = append(members[t.Team], t)
+		topicsOf[t.Team] = append(topicsOf[t.Team], t)
 	}
 	teams := []Team{}
-	for name, list := range members {
+	for name, list := range topicsOf {
 		teams = append(teams, Team{Name: name, Topics: len(list), Load: Sum(list)})
 	}
 	slices.SortFunc(teams, func(a, b Team) int {
