@@ -72,8 +72,11 @@ func Open(file, what, create string) (*os.File, error) {
 // file it returns the file itself. A link that leads out of the directory is an error.
 func HCLFiles(target string) ([]string, error) {
 	info, err := os.Stat(target)
-	if err != nil {
+	if errors.Is(err, os.ErrNotExist) {
 		return nil, diag.Fail(strconv.Quote(target)+" not found", "Give a directory with *.hcl files, or one such file.")
+	}
+	if err != nil {
+		return nil, diag.Fail("Cannot read "+strconv.Quote(target), "%v.", errors.Unwrap(err))
 	}
 	dir, names := filepath.Dir(target), []string{filepath.Base(target)}
 	if info.IsDir() {
