@@ -71,7 +71,8 @@ func (l *loader) ignoreAbsentPrincipals(d *Desired) {
 		summary := fmt.Sprintf("Principal %s is declared absent, so it gets no %s", phrase.Quote(absent.Name), what)
 		detail := fmt.Sprintf("Remove this block, or the absent_principal block at %s.", absent.Source.Place())
 		warning := diag.WarningAt("principal_absent", summary, detail, at.Range())
-		warning.Address = Grantee{Principal: absent.Name}.Address() // Otherwise every team's pull request would show it.
+		// A warning without an address would appear in every team's pull request.
+		warning.Address = Grantee{Principal: absent.Name}.Address()
 		l.Set.Add(warning)
 	}
 	for i := range d.Principals {
@@ -81,15 +82,14 @@ func (l *loader) ignoreAbsentPrincipals(d *Desired) {
 			if len(denials) < len(p.ACLs) {
 				warn(absent, "access", p.Source)
 			}
-			// Only deny blocks declare DENY rules, so all remaining ACLs count for InRules.
-			p.ACLs, p.InRules = denials, len(denials)
+			p.ACLs = denials
+			p.InRules = len(denials) // Every DENY comes from a deny block, and none from an attribute.
 		}
 	}
-	d.Values = slices.DeleteFunc(d.Values, func(b ValueBlock) bool {
-		absent := d.AbsentPrincipal(b.Principal())
-		if absent != nil {
+	for _, b := range d.Values {
+		if absent := d.AbsentPrincipal(b.Principal()); absent != nil {
 			warn(absent, b.Block, b.Source)
 		}
-		return absent != nil
-	})
+	}
+	d.Values = slices.DeleteFunc(d.Values, func(b ValueBlock) bool { return d.AbsentPrincipal(b.Principal()) != nil })
 }

@@ -79,7 +79,8 @@ func (d *Desired) Access(live []state.ACL) []*Access {
 		}
 		all[g].Broken = all[g].Broken || p.Broken
 	}
-	managerOf := func(acl state.ACL) *Access {
+	// findOrAdd returns the Access that an ACL belongs to, or nil if no block manages the ACL.
+	findOrAdd := func(acl state.ACL) *Access {
 		g := d.GranteeOf(acl)
 		top := all[Grantee{Principal: g.Principal}]
 		if all[g] == nil && top != nil { // The team has no block for the principal, so the top folder's block counts.
@@ -89,24 +90,25 @@ func (d *Desired) Access(live []state.ACL) []*Access {
 	}
 	for i := range d.Principals {
 		for _, acl := range d.Principals[i].ACLs {
-			if a := managerOf(acl); a != nil { // A declared ACL has no manager only if the globs of two teams overlap.
+			if a := findOrAdd(acl); a != nil { // It is nil only if the globs of two teams overlap.
 				a.Declared = append(a.Declared, acl)
 			}
 		}
 	}
 	for _, acl := range live {
-		if a := managerOf(acl); a != nil && CanDeclare(acl) {
+		if a := findOrAdd(acl); a != nil && CanDeclare(acl) {
 			a.Live = append(a.Live, acl)
 		}
 	}
 	for g, a := range all {
-		top := all[Grantee{Principal: g.Principal}]
-		isTopBroken := top != nil && top.Broken
-		a.Broken = a.Broken || isTopBroken || d.IsBrokenTeam(g.Team)
 		if a.IsAbsent {
 			a.Broken = false
 			isUndeclaredDenial := func(acl state.ACL) bool { return acl.Deny && !slices.Contains(a.Declared, acl) }
 			a.Live = slices.DeleteFunc(a.Live, isUndeclaredDenial)
+		} else {
+			top := all[Grantee{Principal: g.Principal}]
+			isTopBroken := top != nil && top.Broken
+			a.Broken = a.Broken || isTopBroken || d.IsBrokenTeam(g.Team)
 		}
 		a.Declared = state.SortedACLs(a.Declared)
 		a.Live = state.SortedACLs(a.Live)

@@ -59,11 +59,11 @@ func parseResource(text string, pattern PatternType) (state.Resource, error) {
 		return state.WholeCluster, nil
 	}
 	kindText, name, _ := strings.Cut(text, ":")
-	kind, err := asOneOf(state.ResourceKinds...)(cty.StringVal(kindText))
 	if name == "" {
 		return state.Resource{}, fmt.Errorf(`write %s as KIND:NAME, such as "topic:orders.*", or use "cluster"`,
 			phrase.Quote(text))
 	}
+	kind, err := asOneOf(state.ResourceKinds...)(cty.StringVal(kindText))
 	if err != nil {
 		return state.Resource{}, fmt.Errorf("%s is not a kind of resource; %w", phrase.Quote(kindText), err)
 	}
@@ -99,13 +99,13 @@ func readRule(b *block, principal string, team *Team) (acls []state.ACL) {
 		return nil
 	}
 	r := readRuleAttributes(b)
-	if isTooLong(principal) || slices.ContainsFunc(r.hosts, isTooLong) ||
-		slices.ContainsFunc(r.resources, func(r state.Resource) bool { return isTooLong(r.Name) }) {
+	hasLongResource := slices.ContainsFunc(r.resources, func(on state.Resource) bool { return isTooLong(on.Name) })
+	if hasLongResource || isTooLong(principal) || slices.ContainsFunc(r.hosts, isTooLong) {
 		b.fail("invalid_value", "A name in this block is too long",
 			fmt.Sprintf("Kafka takes at most %d bytes for a principal, a resource or a host.", math.MaxInt16), b.at)
 		return nil
 	}
-	checkReadable(b, team, principal, r.hosts)
+	checkUnusualNames(b, team, principal, r.hosts)
 	for _, resource := range r.resources {
 		if !checkResource(b, team, resource, b.expression("resources").Range()) {
 			return nil
@@ -131,16 +131,16 @@ func costOf(acl state.ACL, team *Team) int {
 	return budget.TeamACLCost + len(acl.Principal) + len(acl.Name) + len(acl.Host)
 }
 
-// checkReadable reports an empty principal name or host, and control characters in either. In a team's folder
+// checkUnusualNames reports an empty principal name or host, and control characters in either. In a team's folder
 // that is an error. In the top folder it is only a warning: Kafka accepts such ACLs, so an imported
 // configuration must be able to declare them.
-func checkReadable(b *block, team *Team, principal string, hosts []string) {
-	isOdd := func(text string) bool { return text == "" || strings.ContainsFunc(text, unicode.IsControl) }
+func checkUnusualNames(b *block, team *Team, principal string, hosts []string) {
+	isUnusual := func(text string) bool { return text == "" || strings.ContainsFunc(text, unicode.IsControl) }
 	const summary = "A name in this block is empty or has control characters"
 	const detail = `Such an ACL is unlikely to match a client. Correct the principal or the hosts. For any host, use "*".`
 	_, name, _ := strings.Cut(principal, ":")
-	isReadable := !isOdd(principal) && name != "" && !slices.ContainsFunc(hosts, isOdd)
-	if isReadable {
+	hasUnusualName := name == "" || isUnusual(principal) || slices.ContainsFunc(hosts, isUnusual)
+	if !hasUnusualName {
 		return
 	}
 	if team != nil {

@@ -86,10 +86,10 @@ func asMeasures(v cty.Value) ([]Measure, error) {
 // asTolerance accepts a percentage such as "10%", and returns it as a fraction.
 func asTolerance(v cty.Value) (float64, error) {
 	text, _ := asText(v)
-	number, hasSign := strings.CutSuffix(text, "%")
+	number, hasPercentSign := strings.CutSuffix(text, "%")
 	percent, err := strconv.ParseFloat(strings.TrimSpace(number), 64)
 	inRange := percent >= 1 && percent <= 100
-	if !hasSign || err != nil || !inRange {
+	if !hasPercentSign || err != nil || !inRange {
 		return 0, errors.New(`use a percentage from "1%" to "100%"`)
 	}
 	return percent / 100, nil

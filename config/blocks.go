@@ -68,9 +68,9 @@ func (l *loader) readBrokers() []Broker {
 		}
 		first[in.name] = in
 		broker := Broker{ID: state.BrokerID(id), Weight: 1, Source: sourceOf(b.at)}
-		leaders := true
 		read(b, "drain", &broker.Drain, asBool)
 		broker.Undrain = b.isSet("drain") && !broker.Drain
+		leaders := true
 		read(b, "leaders", &leaders, asBool)
 		broker.NoLeaders = !leaders
 		broker.Leads = b.isSet("leaders") && leaders

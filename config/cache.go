@@ -18,8 +18,8 @@ type Cache struct {
 	work int64
 }
 
-// Work returns how much the loads with this cache have parsed and evaluated. One unit is the budget of a top
-// folder, which takes a few seconds. Unlike elapsed time, the result is the same on every machine.
+// Work returns how much parsing and evaluating all loads with this cache have done. A result of 1 equals the whole
+// budget of a top folder, or a few seconds. Unlike elapsed time, the result is the same on every machine.
 func (c *Cache) Work() float64 { return float64(c.work) / budget.Total }
 
 // teamFolder is the result of evaluating a team's folder. Loads share it, so they must not change it.
@@ -51,21 +51,21 @@ func (l *loader) cachedFolder(d *Desired, team *Team, hidden map[string]bool) *t
 	return cache.folders[team.Name]
 }
 
-// noteInput adds a file that the top folder has read to l.inputHash. Through file(), that can be a team's file.
+// noteInput records in l.inputHash that the top folder depends on a file. The file can be in a team's folder,
+// because the top folder can read it with file().
 func (l *loader) noteInput(name string, src []byte) {
 	if l.options.Cache != nil && l.team == nil {
 		fmt.Fprintf(l.inputHash, "%q %x", name, sha256.Sum256(src))
 	}
 }
 
-// noteWork adds the cost of parsing and evaluating the files to Cache.Work. The argument initial is the
-// budget that the loader started with.
-func (l *loader) noteWork(files []*hclfile.File, initial int) {
+// noteWork adds the cost of parsing and evaluating the files to Cache.Work.
+func (l *loader) noteWork(files []*hclfile.File, initialBudget int) {
 	cache := l.options.Cache
 	if cache == nil {
 		return
 	}
-	spent := initial - max(0, l.budget.Left)
+	spent := initialBudget - max(0, l.budget.Left)
 	cache.work += int64(spent + budget.FileCost)
 	for _, f := range files {
 		cache.work += int64(len(f.Src) * parsingCost)

@@ -27,7 +27,8 @@ import (
 func (l *loader) readCluster() Cluster {
 	// The block has a separate budget, so that the length of a password cannot decide whether other blocks
 	// exceed their budget.
-	defer l.budget.SetAside()()
+	restoreBudget := l.budget.SetAside()
+	defer restoreBudget()
 	l.readSensitiveVariables()
 	shown, private := l.clusterScopes()
 	b := l.open(cmp.Or(l.cluster, &hcl.Block{Type: "cluster", Body: &hclsyntax.Body{}}), l.ctx)
@@ -41,8 +42,8 @@ func (l *loader) readCluster() Cluster {
 		c.HostedSource = b.lines["place_replicas"]
 	}
 
-	// Read the attributes that can hold credentials first. That shows which environment variables
-	// are secret, so the attributes that appear in messages can refuse them.
+	// Read the attributes that can hold credentials first, to learn which environment variables are secret.
+	// bootstrap and cluster_id appear in messages, so they must not use those variables.
 	b.scope = private
 	sasl := b.innerBlock("sasl")
 	c.SASL = l.readSASL(sasl)
@@ -61,8 +62,8 @@ func (l *loader) readCluster() Cluster {
 		l.add(diag.WarningAt("secret_in_clear", "Credentials are sent without encryption",
 			fmt.Sprintf("SASL mechanism %s sends them in plain text. Add a tls block.", c.SASL.Mechanism), sasl.at))
 	}
-	// There are more blocks than labels if two cluster blocks have the same label.
-	c.Broken = *b.failed || len(l.blocks["cluster"]) > len(l.clusters)
+	hasDuplicateLabel := len(l.blocks["cluster"]) > len(l.clusters)
+	c.Broken = *b.failed || hasDuplicateLabel
 	return c
 }
 
@@ -169,13 +170,16 @@ func checkSASLAttributes(b *block, mechanism string) {
 		uses = []string{"token_file"}
 	}
 	areOptional := mechanism == SASLKerberos || mechanism == SASLMSKIAM
-	withoutKerberos := []string{"username", "password", "token", "token_file", "region"}
-	for _, name := range append(withoutKerberos, saslAttributes[SASLKerberos]...) {
-		switch needed := slices.Contains(uses, name); {
-		case needed && !b.isSet(name) && !areOptional:
+	ofAllMechanisms := []string{"username", "password", "token", "token_file", "region"}
+	ofAllMechanisms = append(ofAllMechanisms, saslAttributes[SASLKerberos]...)
+	for _, name := range ofAllMechanisms {
+		isUsed := slices.Contains(uses, name)
+		isRequired := isUsed && !areOptional
+		switch {
+		case isRequired && !b.isSet(name):
 			b.fail("missing_attribute", "Missing attribute "+name,
 				fmt.Sprintf("SASL mechanism %s needs %s.", mechanism, english.WordSeries(uses, "and")), b.at)
-		case !needed && b.isSet(name):
+		case !isUsed && b.isSet(name):
 			a := b.attribute(name)
 			b.fail("unused_attribute", "Unused attribute "+name,
 				fmt.Sprintf("SASL mechanism %s does not use it. Remove the line.", mechanism), a.SrcRange)
@@ -221,8 +225,10 @@ func asAddresses(v cty.Value) ([]string, error) {
 // CheckAddress returns an error if an address is not HOST:PORT.
 func CheckAddress(address string) error {
 	host, port, err := net.SplitHostPort(address)
-	n, badPort := strconv.ParseUint(port, 10, 16)
-	if err != nil || host == "" || badPort != nil || n == 0 || strings.ContainsAny(host, "@/ ") {
+	number, portErr := strconv.ParseUint(port, 10, 16)
+	isValidHost := host != "" && !strings.ContainsAny(host, "@/ ")
+	isValidPort := portErr == nil && number != 0
+	if err != nil || !isValidHost || !isValidPort {
 		return fmt.Errorf("%s is not HOST:PORT", phrase.Quote(address))
 	}
 	return nil

@@ -1,7 +1,6 @@
 package config
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -49,7 +48,6 @@ func (l *loader) chooseCluster() bool {
 		name = earlier.Label
 	}
 	needsNoName := len(blocks) <= 1 && name == ""
-	i := slices.Index(l.clusters, name)
 	switch {
 	case needsNoName && len(blocks) == 0:
 		return true
@@ -60,9 +58,9 @@ func (l *loader) chooseCluster() bool {
 		l.add(diag.ErrorAt("invalid_name", "Empty name of a cluster",
 			"With several clusters, each needs a name for -cluster.", unnamed.DefRange))
 		return false
-	case i >= 0:
-		l.cluster = blocks[i]
-	case l.isIncomplete:
+	case slices.Contains(l.clusters, name):
+		l.cluster = blocks[slices.Index(l.clusters, name)]
+	case l.isIncomplete: // The block could be in a file that could not be parsed.
 		return false
 	case name == "":
 		flags := lists.Map(l.clusters, func(name string) string { return "-cluster " + phrase.ShellWord(name) })
@@ -104,10 +102,14 @@ func (l *loader) reportUnknownCluster(name string, at hcl.Range) {
 // about every element separately.
 func (l *loader) dropOtherClusters() {
 	for _, kind := range slices.Sorted(maps.Keys(l.blocks)) {
-		l.blocks[kind] = slices.DeleteFunc(l.blocks[kind], func(syntax *hcl.Block) bool {
+		var kept []*hcl.Block
+		for _, syntax := range l.blocks[kind] {
 			isDecidedAsWhole := schema.HasName(syntax.Type, "clusters") && !hasClustersPerElement(syntax)
-			return isDecidedAsWhole && !l.existsInCluster(syntax, l.ctx)
-		})
+			if !isDecidedAsWhole || l.existsInCluster(syntax, l.ctx) {
+				kept = append(kept, syntax)
+			}
+		}
+		l.blocks[kind] = kept
 	}
 }
 
@@ -132,9 +134,11 @@ func (l *loader) existsInCluster(syntax *hcl.Block, ctx *hcl.EvalContext) bool {
 			`Add: clusters = ["NAME"]`, syntax.Type)
 		b.fail("missing_attribute", "Missing attribute clusters", detail, syntax.DefRange)
 	}
-	if i := slices.IndexFunc(names, func(name string) bool { return !slices.Contains(l.clusters, name) }); i >= 0 {
-		l.reportUnknownCluster(names[i], b.expression("clusters").Range())
-		return false
+	for _, name := range names {
+		if !slices.Contains(l.clusters, name) {
+			l.reportUnknownCluster(name, b.expression("clusters").Range())
+			return false
+		}
 	}
 	if names != nil && !hasClustersPerElement(syntax) {
 		b.warnOfUnusedOverrides(names)
@@ -143,7 +147,8 @@ func (l *loader) existsInCluster(syntax *hcl.Block, ctx *hcl.EvalContext) bool {
 	return !*b.failed && includesChosen
 }
 
-// warnOfUnusedOverrides warns of on blocks for clusters in which the block does not exist.
+// warnOfUnusedOverrides warns of each "on" block that names a cluster in which b does not exist. An example is
+// on "dev" { … } in a block with clusters = ["prod"].
 func (b *block) warnOfUnusedOverrides(clusters []string) {
 	for _, on := range b.onBlocks() {
 		if name := on.Labels[0]; slices.Contains(b.loader.clusters, name) && !slices.Contains(clusters, name) {
@@ -154,7 +159,7 @@ func (b *block) warnOfUnusedOverrides(clusters []string) {
 	}
 }
 
-// onBlocks returns the on blocks that have one label. checkNames reports the others.
+// onBlocks returns the "on" blocks that have one label. checkNames reports the others.
 func (b *block) onBlocks() []*hclsyntax.Block {
 	return lists.Filter(b.body.Blocks, func(inner *hclsyntax.Block) bool {
 		return inner.Type == "on" && len(inner.Labels) == 1
@@ -170,15 +175,17 @@ func asClusterNames(v cty.Value) ([]string, error) {
 	return names, err
 }
 
-// override returns the block's on block for the chosen cluster, or nil if there is none. It checks the labels
-// of all on blocks, because an on block with a misspelled label would silently apply to no cluster.
+// override returns the inner block on "NAME" { … } for the chosen cluster, or nil if there is none. It checks the
+// labels of all "on" blocks, because one with a misspelled label would silently apply to no cluster.
 func (b *block) override() *block {
 	var chosen *block
 	first := map[string]hcl.Range{}
 	for _, syntax := range b.onBlocks() {
 		name := syntax.Labels[0]
 		earlier, isRepeated := first[name]
-		first[name] = cmp.Or(earlier, syntax.DefRange())
+		if !isRepeated {
+			first[name] = syntax.DefRange()
+		}
 		switch {
 		case !slices.Contains(b.loader.clusters, name):
 			*b.failed = true

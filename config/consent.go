@@ -38,9 +38,9 @@ func (c Consent) Allows(name string, value *string) bool {
 	case !isNamed:
 		return false
 	case allowed == nil || value == nil:
-		return allowed == value
+		return allowed == nil && value == nil
 	}
-	return topicconfig.SameValue(asTopicConfig(name), *allowed, *value)
+	return topicconfig.SameValue(topicConfigName(name), *allowed, *value)
 }
 
 // Covers reports whether c allows every loss that the other consent allows.
@@ -62,7 +62,7 @@ func (c Consent) String() string {
 	for _, name := range slices.Sorted(maps.Keys(c.Values)) {
 		text := "null"
 		if value := c.Values[name]; value != nil {
-			text = strconv.Quote(topicconfig.WithUnit(asTopicConfig(name), *value))
+			text = strconv.Quote(topicconfig.WithUnit(topicConfigName(name), *value))
 		}
 		entries = append(entries, strconv.Quote(name)+" = "+text)
 	}
@@ -80,8 +80,8 @@ func (c Consent) MarshalJSON() ([]byte, error) {
 	return json.Marshal(c.Values)
 }
 
-// asTopicConfig returns the name under which topics inherit a broker default. It returns other names unchanged.
-func asTopicConfig(name string) string {
+// topicConfigName returns the name under which topics inherit a broker default. It returns other names unchanged.
+func topicConfigName(name string) string {
 	if key := state.BrokerDefaults.Key(name); key != nil {
 		return key.Topic
 	}
@@ -106,7 +106,7 @@ func asConsent(nameOf func(state.TopicConfig) string) func(cty.Value) (Consent, 
 			if !slices.Contains(names, name) {
 				return c, fmt.Errorf("%s is not a config of this block. Use %s", phrase.Quote(name), use)
 			}
-			c.Values[name], err = asAllowedValue(asTopicConfig(name), given)
+			c.Values[name], err = asAllowedValue(topicConfigName(name), given)
 			if err != nil {
 				return c, fmt.Errorf("for %q: %w", name, err)
 			}

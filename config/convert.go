@@ -156,7 +156,7 @@ func asBrokers(v cty.Value) ([]state.BrokerID, error) {
 // parseID reads the id of a broker or partition. It refuses "07", so that two different
 // labels or keys cannot mean the same id.
 func parseID(text string) (id int32, ok bool) {
-	n, err := strconv.ParseUint(text, 10, 31)
+	n, err := strconv.ParseUint(text, 10, 31) // 31 bits hold every int32 that is not negative.
 	return int32(n), err == nil && strconv.FormatUint(n, 10) == text
 }
 

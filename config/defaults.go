@@ -202,7 +202,8 @@ func (d *Desired) UndeclaredRules(topic string) (*Topic, []diag.Diagnostic) {
 	t.IgnoreConfig = []string{"*"}
 	maps.DeleteFunc(t.Config, func(key, _ string) bool { return key != state.MinISRConfig })
 	if topic == d.Journal.Topic {
-		if hasEnoughReplicas := d.keepJournalSafe(&t); !hasEnoughReplicas {
+		adaptToJournal(&t)
+		if !d.hasEnoughReplicasForJournal(&t) {
 			return nil, nil
 		}
 	}
@@ -225,24 +226,32 @@ func (d *Desired) UndeclaredRules(topic string) (*Topic, []diag.Diagnostic) {
 	return &t, errs
 }
 
-// keepJournalSafe keeps rules for undeclared topics from weakening the journal. Every repair needs the journal,
-// so it must keep its records and stay writable while a broker is down. A replication factor therefore always
-// comes with the min ISR of a new journal. The function returns false if the rules ask for too few replicas.
-func (d *Desired) keepJournalSafe(rules *Topic) bool {
-	const minISR = 2
-	r := &rules.Replicas
+// journalMinISR is the min.insync.replicas of a new journal.
+const journalMinISR = 2
+
+// adaptToJournal keeps rules for undeclared topics from weakening the journal's min ISR. Rules that set a number
+// of replicas get journalMinISR. Other rules leave the min ISR as it is.
+func adaptToJournal(rules *Topic) {
 	if rules.ReplicationFactor == 0 {
-		for _, n := range r.PerRack {
+		for _, n := range rules.Replicas.PerRack {
 			rules.ReplicationFactor += n
 		}
 	}
-	if rules.ReplicationFactor == 0 {
-		rules.Config = nil
-		// The rules can limit the brokers with a lower replication factor in mind, and leave too few for the journal.
-		limitsBrokers := r.Brokers != nil || r.Racks != nil || r.Class != ""
-		intendedReplicas := max(len(r.Brokers), len(r.Racks), d.Defaults.ReplicationFactor)
-		return !limitsBrokers || intendedReplicas > minISR
+	rules.Config = nil
+	if rules.ReplicationFactor != 0 {
+		rules.Config = map[string]string{state.MinISRConfig: strconv.Itoa(journalMinISR)}
 	}
-	rules.Config = map[string]string{state.MinISRConfig: strconv.Itoa(minISR)}
-	return rules.ReplicationFactor > minISR
+}
+
+// hasEnoughReplicasForJournal reports whether rules from adaptToJournal keep the journal writable while a broker
+// is down. Every repair needs the journal.
+func (d *Desired) hasEnoughReplicasForJournal(rules *Topic) bool {
+	if rules.ReplicationFactor != 0 {
+		return rules.ReplicationFactor > journalMinISR
+	}
+	// A rule such as brokers = [1, 2] is meant for topics with two replicas, and leaves too few brokers for the journal.
+	r := &rules.Replicas
+	limitsBrokers := r.Brokers != nil || r.Racks != nil || r.Class != ""
+	intendedReplicas := max(len(r.Brokers), len(r.Racks), d.Defaults.ReplicationFactor)
+	return !limitsBrokers || intendedReplicas > journalMinISR
 }

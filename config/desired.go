@@ -252,7 +252,7 @@ type Topic struct {
 	// Partitions and ReplicationFactor are 0 if they are not declared. The live values then stay.
 	Partitions        int
 	ReplicationFactor int
-	// Keyed means that all records of the topic have keys. IsKeyless reports whether none has.
+	// Keyed means that all records of the topic have keys. It is also false if not declared: see IsKeyless.
 	Keyed bool
 	// AllowDataLoss permits changes that delete records, such as a shorter retention.
 	AllowDataLoss Consent
@@ -371,7 +371,7 @@ type Unmanaged struct {
 	Source   diag.Source `json:"-"`
 }
 
-// Keeps reports whether undeclared topics stay on a draining broker, even if they are not excluded.
+// Keeps reports whether all undeclared topics stay on a draining broker, and not only those that match Exclude.
 func (u Unmanaged) Keeps() bool { return u.Replicas == "" || u.Replicas == UnmanagedKeep }
 
 // UnmanagedReplicas says what happens to the replicas of topics that nobody declared. The zero value acts like

@@ -86,34 +86,40 @@ func (l *loader) checkReferences(references []hcl.Traversal, topic string) bool 
 		if l.budget.Err != nil {
 			return false
 		}
-		var missing *diag.Diagnostic
-		switch t.RootName() {
-		case "var":
-			missing = unknownName(l.variables, "variable", "variable", name, t.SourceRange())
-			if v := l.variables[name]; v != nil && v.unset {
-				missing = new(v.missing())
-			}
-		case "local":
-			missing = unknownName(l.locals, "local", "locals", name, t.SourceRange())
-		case "cluster":
-			if l.cluster == nil {
-				missing = new(diag.ErrorAt("unknown_variable", "The cluster has no name",
-					`Declare a block whose label is the name: cluster "NAME" { … }`, t.SourceRange()))
-			}
+		problem := l.referenceError(t, name)
+		if problem == nil {
+			continue
 		}
-		if missing != nil {
-			// Searching for a similar name to suggest takes work, which counts against the budget.
-			candidates := len(l.variables) + len(l.locals)
-			letterPairs := len(name) * len(name)
-			costPerCandidate := budget.ExpressionCost + letterPairs/budget.LetterPairsPerUnit
-			_ = l.budget.Spend(candidates * costPerCandidate)
+		ok = false
+		// Searching for a similar name to suggest takes work, which counts against the budget.
+		candidates := len(l.variables) + len(l.locals)
+		letterPairs := len(name) * len(name)
+		costPerCandidate := budget.ExpressionCost + letterPairs/budget.LetterPairsPerUnit
+		_ = l.budget.Spend(candidates * costPerCandidate)
+		if !l.isIncomplete {
+			l.add(problem.About(topic))
 		}
-		if missing != nil && !l.isIncomplete {
-			l.add(missing.About(topic))
-		}
-		ok = ok && missing == nil
 	}
 	return ok
+}
+
+// referenceError returns the error for a reference such as var.NAME that has nothing to refer to, or else nil.
+func (l *loader) referenceError(t hcl.Traversal, name string) *diag.Diagnostic {
+	switch t.RootName() {
+	case "var":
+		if v := l.variables[name]; v != nil && v.unset {
+			return new(v.missing())
+		}
+		return unknownName(l.variables, "variable", "variable", name, t.SourceRange())
+	case "local":
+		return unknownName(l.locals, "local", "locals", name, t.SourceRange())
+	case "cluster":
+		if l.cluster == nil {
+			return new(diag.ErrorAt("unknown_variable", "The cluster has no name",
+				`Declare a block whose label is the name: cluster "NAME" { … }`, t.SourceRange()))
+		}
+	}
+	return nil
 }
 
 // unknownName returns the error for a name that is not declared, or nil.
@@ -152,8 +158,8 @@ func (l *loader) evaluateCondition(condition, message hclsyntax.Expression, in s
 	return text
 }
 
-// isFalse reports whether a condition is known to be false. It adds an error if the condition can be neither
-// true nor false. The type of an unknown value can already show that.
+// isFalse reports whether a condition is known to be false. It adds an error if the condition is null or not
+// a bool. A value of the wrong type, such as a list, is an error even while the value is unknown.
 func (l *loader) isFalse(condition hclsyntax.Expression, in scope) bool {
 	v, _ := l.evaluate(condition, in)
 	if v == cty.NilVal {
@@ -209,10 +215,12 @@ func (l *loader) fileFunction(folder string, access secretAccess) function.Funct
 				return cty.NilVal, err
 			}
 			src, err := hclfile.ReadWithin(dir, folder, args[0].AsString())
-			if err != nil && access == allSecrets && l.options.Offline && l.options.Commit != nil {
+			readsCredentialFromCommit := access == allSecrets && l.options.Offline && l.options.Commit != nil
+			if err != nil && readsCredentialFromCommit {
 				return cty.UnknownVal(cty.String), nil // The file can still exist on the machine that connects.
 			}
-			if err = cmp.Or(err, l.budget.Spend(len(src)/budget.FileBytesPerUnit)); err != nil {
+			budgetErr := l.budget.Spend(len(src) / budget.FileBytesPerUnit)
+			if err = cmp.Or(err, budgetErr); err != nil {
 				return cty.NilVal, err
 			}
 			if access != allSecrets && credentialText.Match(src) {

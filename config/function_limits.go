@@ -25,7 +25,8 @@ var functionCosts = map[string]func(args []cty.Value) int{
 		return strings.Count(text, search) * len(replacement) / budget.BytesPerUnit
 	},
 	"split": func(args []cty.Value) int {
-		return budget.ExpressionCost * strings.Count(budget.TextOf(args[1]), budget.TextOf(args[0]))
+		separator, text := budget.TextOf(args[0]), budget.TextOf(args[1])
+		return budget.ExpressionCost * strings.Count(text, separator)
 	},
 	"join": func(args []cty.Value) int { return budget.CostOf(args[0]) * countElements(args[1:]...) },
 	"indent": func(args []cty.Value) int {
@@ -67,7 +68,8 @@ func conversionCost(args []cty.Value) int {
 	if !args[0].Type().IsTupleType() {
 		return 0
 	}
-	return countElements(args[0])*countElements(args[0])/comparisonsPerUnit + budget.UnificationCost(args[0])
+	comparisons := countElements(args[0]) * countElements(args[0])
+	return comparisons/comparisonsPerUnit + budget.UnificationCost(args[0])
 }
 
 // setCost is the cost of combining sets. It is high because cty hashes and sorts each element
@@ -79,14 +81,16 @@ func setCost(args []cty.Value) int { return 3 * budget.SetElementCost * countEle
 func formatCost(args []cty.Value) int {
 	layout := budget.TextOf(args[0])
 	verbCost := budget.CostOf(largestElement(cty.TupleVal(args[1:])))
-	if len(layout) > maxPadding { // A short layout cannot add much padding, so it is enough to charge for its result.
+	// A short layout has few verbs, so its padding can be paid for after the call, as part of the result.
+	const longestShortLayout = 1000
+	if len(layout) > longestShortLayout {
 		verbCost += maxPadding / budget.BytesPerUnit
 	}
 	return budget.CostOf(args[0]) + strings.Count(layout, "%")*verbCost
 }
 
-// asElements returns the elements of a collection, or else the value alone.
-func asElements(v cty.Value) []cty.Value {
+// elementsOrSelf returns the elements of a collection, or else the value alone.
+func elementsOrSelf(v cty.Value) []cty.Value {
 	if v.IsNull() || !v.IsKnown() || !v.CanIterateElements() {
 		return []cty.Value{v}
 	}
@@ -95,14 +99,14 @@ func asElements(v cty.Value) []cty.Value {
 
 func countElements(values ...cty.Value) (n int) {
 	for _, v := range values {
-		n += len(asElements(v))
+		n += len(elementsOrSelf(v))
 	}
 	return n
 }
 
 func largestElement(v cty.Value) cty.Value {
 	largest := cty.Zero
-	for _, element := range asElements(v) {
+	for _, element := range elementsOrSelf(v) {
 		if budget.CostOf(element) >= budget.CostOf(largest) {
 			largest = element
 		}
@@ -117,6 +121,7 @@ const (
 	maxCombinations = 100_000
 )
 
+// widthPattern matches a verb whose width or precision can exceed maxPadding, such as %5000s or %*d.
 var widthPattern = regexp.MustCompile(`%[^a-zA-Z%]*?([0-9]{4,}|\*)`)
 
 func checkFormat(args []cty.Value) error {

@@ -103,7 +103,7 @@ func pureFunctions(b *budget.Budget) map[string]function.Function {
 		out[name] = withCheck(out[name], func(args []cty.Value) error { return b.Spend(cost(args)) })
 	}
 	for name, call := range budget.RegexCalls {
-		out[name] = withCost(out[name], func(args []cty.Value) error { return b.SpendOnRegex(call, args) })
+		out[name] = withCheckOnce(out[name], func(args []cty.Value) error { return b.SpendOnRegex(call, args) })
 	}
 	return out
 }
@@ -141,8 +141,9 @@ var partitionsFor = function.New(&function.Spec{
 		}
 		const roundingError = 1e-9 // Without it, an imprecise division could add a partition.
 		const maxExactInteger = 1 << 53
-		perPartition := min(rates[1], rates[2])
-		partitions := math.Ceil(rates[0]/perPartition - roundingError)
+		target, producer, consumer := rates[0], rates[1], rates[2]
+		perPartition := min(producer, consumer)
+		partitions := math.Ceil(target/perPartition - roundingError)
 		return cty.NumberFloatVal(min(partitions, maxExactInteger)), nil
 	},
 })
@@ -191,15 +192,15 @@ func withCheck(f function.Function, check func([]cty.Value) error) function.Func
 	})
 }
 
-// withCost is like withCheck, but runs the check, pay, exactly once per call. It is meant for
+// withCheckOnce is like withCheck, but runs the check exactly once per call. It is meant for
 // checks that are expensive themselves.
-func withCost(f function.Function, pay func([]cty.Value) error) function.Function {
+func withCheckOnce(f function.Function, check func([]cty.Value) error) function.Function {
 	return function.New(&function.Spec{
 		Params:   f.Params(),
 		VarParam: f.VarParam(),
 		Type:     function.StaticReturnType(cty.DynamicPseudoType),
 		Impl: func(args []cty.Value, _ cty.Type) (cty.Value, error) {
-			if err := pay(args); err != nil {
+			if err := check(args); err != nil {
 				return cty.NilVal, err
 			}
 			return f.Call(args)
@@ -212,7 +213,8 @@ var lookup = function.New(&function.Spec{
 	Params: stdlib.LookupFunc.Params(),
 	Type:   stdlib.LookupFunc.ReturnTypeForValues,
 	Impl: func(args []cty.Value, _ cty.Type) (cty.Value, error) {
-		if elements, key := args[0], args[1]; elements.Type().IsMapType() && elements.HasIndex(key).RawEquals(cty.True) {
+		elements, key := args[0], args[1]
+		if elements.Type().IsMapType() && elements.HasIndex(key).RawEquals(cty.True) {
 			return elements.Index(key), nil
 		}
 		return stdlib.LookupFunc.Call(args)

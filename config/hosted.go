@@ -27,7 +27,7 @@ func (c *Cluster) HostedLine() string {
 	return "place_replicas = false (" + c.HostedSource.Place() + ")"
 }
 
-// NotHostedAdvice is the advice that ends the errors that place_replicas = false causes. That
+// NotHostedAdvice is the last sentence of each error caused by place_replicas = false. That
 // setting can be wrong, because import also writes it if ballast merely lacks a permission.
 const NotHostedAdvice = "If the cluster lets ballast place replicas, remove that line instead."
 
@@ -55,6 +55,9 @@ func (l *loader) checkHosted(d *Desired) {
 
 // checkHosted reports the first rule of a topic that asks for placement on a hosted cluster.
 func (c *topicCheck) checkHosted() {
+	if !c.desired.Cluster.Hosted {
+		return
+	}
 	r, l := &c.Replicas, &c.Leaders
 	for _, rule := range []struct {
 		attribute string
@@ -72,7 +75,7 @@ func (c *topicCheck) checkHosted() {
 		{"leaders.sites", len(l.Sites) > 0},
 		{"leaders.balance", l.Balance == BalanceTopic},
 	} {
-		if rule.isSet && c.desired.Cluster.Hosted {
+		if rule.isSet {
 			c.found = append(c.found, c.desired.Cluster.needsPlacement(rule.attribute, c.At(rule.attribute)))
 			return
 		}

@@ -54,9 +54,9 @@ func (all Identities) Match(own Identity, other Identities) (Identity, bool) {
 	}
 	areOnlyBlocks := len(all) == 1 && len(other) == 1
 	for _, block := range other {
-		_, isTaken := all.WithID(block.ID)
+		_, matchesAnotherByID := all.WithID(block.ID)
 		isCounterpart := block.Label == own.Label || areOnlyBlocks
-		if !isTaken && own.CouldBe(block) && isCounterpart {
+		if !matchesAnotherByID && own.CouldBe(block) && isCounterpart {
 			return block, true
 		}
 	}
@@ -87,7 +87,8 @@ func (l *loader) readIdentities(blocks []*hcl.Block) Identities {
 	if len(blocks) == 0 {
 		return Identities{{}}
 	}
-	defer l.budget.SetAside()()
+	restoreBudget := l.budget.SetAside()
+	defer restoreBudget()
 	return lists.Map(blocks, func(b *hcl.Block) Identity { return Identity{Label: b.Labels[0], ID: l.statedID(b)} })
 }
 
@@ -142,10 +143,11 @@ func (l *loader) checkIdentity(d *Desired) {
 	same := lists.Filter(d.Identities, func(block Identity) bool { return own.ID != "" && block.ID == own.ID })
 	if len(same) > 1 {
 		blocks := l.blocks["cluster"]
-		second := blocks[slices.IndexFunc(blocks, func(b *hcl.Block) bool { return b.Labels[0] == same[1].Label })]
+		first, second := same[0].Label, same[1].Label
+		i := slices.IndexFunc(blocks, func(b *hcl.Block) bool { return b.Labels[0] == second })
 		l.add(diag.ErrorAt("duplicate_cluster",
-			fmt.Sprintf("Clusters %s and %s have the same cluster_id", phrase.Quote(same[0].Label), phrase.Quote(same[1].Label)),
-			"Each block would ignore the rules of the other. "+OneBlockAdvice, idAttribute(second).Range()))
+			fmt.Sprintf("Clusters %s and %s have the same cluster_id", phrase.Quote(first), phrase.Quote(second)),
+			"Each block would ignore the rules of the other. "+OneBlockAdvice, idAttribute(blocks[i]).Range()))
 	}
 }
 

@@ -19,7 +19,7 @@ import (
 
 // The settings of a topic come in layers. From bottom to top, these are the defaults block without a name, the
 // named defaults that match the topic, and the topic's own block. Each layer replaces only the attributes that
-// it states. An on block, which has the overrides for one cluster, is merged into the layer of the block
+// it states. An "on" block, which has the overrides for one cluster, is merged into the layer of the block
 // around it.
 
 // settings are the attributes that topics and defaults share, except Kafka's configs.
@@ -79,19 +79,18 @@ type layer struct {
 	broken bool
 }
 
-// readLayers reads the settings of a topic or defaults block, with those of its on block on top.
+// readLayers reads the settings of a topic or defaults block, overridden by its "on" block for the cluster.
 func readLayers(b *block) *layer {
 	override := b.override()
 	merged := readLayer(b)
 	if override == nil {
 		return merged
 	}
-	failedBefore := *b.failed
-	// Clear the flag, so that an invalid value in the outer block does not mark the whole on block
-	// as broken. Such a value must break only the topics that inherit it.
-	*b.failed = false
+	// The "on" block gets its own failed flag. With the shared flag, one invalid value in b would mark the whole
+	// layer as broken. Such a value must break only the topics that inherit it.
+	override.failed = new(bool)
 	top := readLayer(override)
-	*b.failed = *b.failed || failedBefore
+	*b.failed = *b.failed || *override.failed
 
 	merged.Settings = overlay(merged.Settings, top)
 	maps.DeleteFunc(merged.stated, func(path string, _ diag.Source) bool { return top.hides(path) })
@@ -105,24 +104,25 @@ func readLayers(b *block) *layer {
 
 // readLayer reads the settings of one block.
 func readLayer(b *block) *layer {
-	blocks := map[string]*block{"": b, "replicas.": b.innerBlock("replicas"), "leaders.": b.innerBlock("leaders")}
+	innerBlocks := map[string]*block{"replicas": b.innerBlock("replicas"), "leaders": b.innerBlock("leaders")}
 	out := &layer{
 		Settings: Topic{Config: map[string]string{}, Source: sourceOf(b.at), Lines: b.lines},
 		stated:   map[string]diag.Source{},
 		broken:   *b.failed,
 	}
 	for _, s := range settings {
-		nameStart := strings.Index(s.path, ".") + 1
-		name := s.path[nameStart:]
-		in := blocks[s.path[:nameStart]]
-		e := in.expression(name)
+		owner, name := b, s.path
+		if blockType, attribute, isInner := strings.Cut(s.path, "."); isInner {
+			owner, name = innerBlocks[blockType], attribute
+		}
+		e := owner.expression(name)
 		if e == nil {
 			continue
 		}
 		out.stated[s.path] = sourceOf(e.Range())
 		// Each attribute gets its own failed flag, so that an invalid default breaks only the topics that
 		// inherit it.
-		attempt := *in
+		attempt := *owner
 		attempt.failed = new(bool)
 		s.read(&attempt, name, &out.Settings)
 		if *attempt.failed {
@@ -203,7 +203,8 @@ func (l *layer) agrees(other *layer, path string) bool {
 // passesErrorTo reports whether a topic inherits a setting with an error from this layer.
 func (l *layer) passesErrorTo(t *Topic) bool {
 	for _, path := range l.invalid {
-		if t.Lines[path] == l.Settings.Lines[path] {
+		comesFromThisLayer := t.Lines[path] == l.Settings.Lines[path]
+		if comesFromThisLayer {
 			return true
 		}
 	}

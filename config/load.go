@@ -120,7 +120,7 @@ func (l *Loaded) Text(name string) []byte {
 func Load(dir string, o Options) *Loaded {
 	l := newLoader(dir, o)
 	names, err := hclfile.List(l.source)
-	names = o.withEdited(names, ofTopFolder)
+	names = o.withEdited(names, isInTopFolder)
 	if err != nil && len(names) == 0 {
 		l.add(diag.ErrorAt("unreadable", "Cannot read the configuration", phrase.Sentence(err), hcl.Range{}))
 		return &Loaded{Diagnostics: l.All}
@@ -139,22 +139,19 @@ func Load(dir string, o Options) *Loaded {
 		return l.load(l.onlyNeeded(files))
 	}
 	l.subfolders = hclfile.ListSubfolders(l.source)
-	l.subfolders.Files = o.withEdited(l.subfolders.Files, ofSubfolders)
+	l.subfolders.Files = o.withEdited(l.subfolders.Files, isInSubfolder)
 	l.subfolders.Skipped = append(l.subfolders.Skipped, o.Submodules...)
 	return l.load(files)
 }
 
-// These are the values of the parameter inSubfolders of withEdited.
-const (
-	ofTopFolder  = false
-	ofSubfolders = true
-)
+func isInSubfolder(name string) bool { return strings.Contains(name, "/") }
 
-// withEdited adds the files of Options.Edited that are missing from a list of names. The argument
-// inSubfolders says whether the list has the files in subfolders, or those in the top folder.
-func (o Options) withEdited(names []string, inSubfolders bool) []string {
+func isInTopFolder(name string) bool { return !isInSubfolder(name) }
+
+// withEdited adds to a list of names the new files of Options.Edited that belong in the list.
+func (o Options) withEdited(names []string, belongs func(name string) bool) []string {
 	added := lists.Filter(slices.Collect(maps.Keys(o.Edited)), func(name string) bool {
-		return strings.Contains(name, "/") == inSubfolders && !slices.Contains(names, name)
+		return belongs(name) && !slices.Contains(names, name)
 	})
 	if len(added) == 0 {
 		return names
@@ -245,14 +242,18 @@ func (l *loader) load(files []*hclfile.File) *Loaded {
 		d.Files = append(d.Files, f.Name)
 	}
 	if !l.chooseCluster() {
-		if len(l.All) > 0 {
+		if hasDiagnostics := len(l.All) > 0; hasDiagnostics {
 			return l.result(nil)
 		}
 		// The files are an earlier version that lacks the cluster, so they declare nothing for it.
 		return &Loaded{Desired: Empty().Desired, Clusters: l.clusters}
 	}
 	d.Clusters, d.Identities = l.clusters, l.identities
-	teamFolders := lists.Map(l.blocks["team"], func(b *hcl.Block) string { return (&Team{Name: b.Labels[0]}).Folder() })
+	// dropOtherClusters removes the teams of other clusters. Their folders must not cause a warning, so list them now.
+	allTeamFolders := lists.Map(l.blocks["team"], func(b *hcl.Block) string {
+		team := Team{Name: b.Labels[0]}
+		return team.Folder()
+	})
 	l.readVariables()
 	l.readLocals()
 	l.dropOtherClusters()
@@ -282,7 +283,7 @@ func (l *loader) load(files []*hclfile.File) *Loaded {
 		return l.result(nil)
 	}
 	d.Digest = digest(*d)
-	l.warnOfUnreadFiles(teamFolders)
+	l.warnOfUnreadFiles(allTeamFolders)
 	l.warnOfMisnamedFiles()
 	return l.result(d)
 }
@@ -302,10 +303,11 @@ func (l *loader) addFile(f *hclfile.File) {
 		return
 	}
 	l.budget.Meter(f.Body)
+	// A schema of hcl cannot have an optional label, so named defaults are taken out before the schema is applied.
 	body := *f.Body
 	body.Blocks = nil
 	for _, b := range f.Body.Blocks {
-		if b.Type == "defaults" && len(b.Labels) == 1 { // A schema of hcl cannot have an optional label.
+		if b.Type == "defaults" && len(b.Labels) == 1 {
 			l.blocks[namedDefaults] = append(l.blocks[namedDefaults], b.AsHCLBlock())
 		} else {
 			body.Blocks = append(body.Blocks, b)
@@ -328,7 +330,7 @@ func (l *loader) text(at hcl.Range) string { return string(at.SliceBytes(l.files
 func (l *Loaded) AddFilesOf(other *Loaded) { maps.Copy(l.files, other.files) }
 
 // Print writes diagnostics, each with its source line unless the line could
-// hold a secret. They can be the configuration's own or a plan's. It fails only if the writer does.
+// hold a secret. The diagnostics can come from Load or from a plan. Print fails only if the writer does.
 func (l *Loaded) Print(w io.Writer, diags []diag.Diagnostic, o hclfile.PrintOptions) error {
 	return hclfile.Print(w, diags, l.files, o)
 }
@@ -356,25 +358,34 @@ func (l *loader) onlyNeeded(files []*hclfile.File) []*hclfile.File {
 	}
 	used := hclfile.UsedNames(all, kinds)
 	for _, f := range files {
-		if f.Body == nil {
-			continue
+		if f.Body != nil {
+			l.removeUnneeded(f.Body, used)
 		}
-		f.Body.Attributes = nil
-		f.Body.Blocks = slices.DeleteFunc(f.Body.Blocks, func(b *hclsyntax.Block) bool {
-			switch {
-			case b.Type == "locals":
-				b.Body.Blocks = nil
-				maps.DeleteFunc(b.Body.Attributes, func(name string, _ *hclsyntax.Attribute) bool {
-					return !used.Has("local", name)
-				})
-				return false
-			case b.Type == "variable" && len(b.Labels) == 1 && used.Has("var", b.Labels[0]):
-				return false
-			case b.Type == "variable" && len(b.Labels) == 1:
-				l.skippedVariables[b.Labels[0]] = &variable{name: b.Labels[0], sensitive: b.Body.Attributes["sensitive"] != nil}
-			}
-			return !hclfile.CouldBeOneOf(kinds, b.Type)
-		})
 	}
 	return files
+}
+
+// removeUnneeded does the work of onlyNeeded for one file. It adds the variables that it removes to
+// l.skippedVariables.
+func (l *loader) removeUnneeded(file *hclsyntax.Body, used hclfile.NameSet) {
+	isUnusedLocal := func(name string, _ *hclsyntax.Attribute) bool { return !used.Has("local", name) }
+	var kept hclsyntax.Blocks
+	for _, b := range file.Blocks {
+		switch {
+		case b.Type == "locals":
+			b.Body.Blocks = nil
+			maps.DeleteFunc(b.Body.Attributes, isUnusedLocal)
+			kept = append(kept, b)
+		case hclfile.CouldBeOneOf(l.options.Blocks, b.Type):
+			kept = append(kept, b)
+		case b.Type == "variable" && len(b.Labels) == 1:
+			if name := b.Labels[0]; used.Has("var", name) {
+				kept = append(kept, b)
+			} else {
+				l.skippedVariables[name] = &variable{name: name, sensitive: b.Body.Attributes["sensitive"] != nil}
+			}
+		}
+	}
+	file.Blocks = kept
+	file.Attributes = nil
 }

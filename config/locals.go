@@ -68,6 +68,9 @@ func (l *loader) evaluateLocal(current *local, path []string) {
 	path = append(path, "local."+current.name)
 	needs := map[string]cty.Value{}
 	for _, t := range current.attr.Expr.Variables() {
+		if t.RootName() != "local" {
+			continue
+		}
 		name := hclfile.ReferencedName(t)
 		if name == "" {
 			// A bare reference to "local" means all locals. It includes the current one, and is
@@ -75,7 +78,7 @@ func (l *loader) evaluateLocal(current *local, path []string) {
 			name = current.name
 		}
 		other := l.locals[name]
-		if t.RootName() != "local" || other == nil {
+		if other == nil {
 			continue
 		}
 		if other.started && !other.done {

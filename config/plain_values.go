@@ -58,7 +58,7 @@ func (d *Desired) ValueKinds() []*state.ValueKind {
 // SameValue reports whether two values of a key mean the same to Kafka. Nil means that the key is not set.
 func SameValue(key *state.ValueKey, a, b *string) bool {
 	if a == nil || b == nil {
-		return a == b
+		return a == nil && b == nil
 	}
 	first, errA := topicconfig.Canonical(key.Type, *a)
 	second, errB := topicconfig.Canonical(key.Type, *b)
@@ -119,7 +119,8 @@ func appendValueBlock(blocks []ValueBlock, b *block, e state.Entity) []ValueBloc
 func readValueAttributes(b *block, v *ValueBlock) {
 	kind := v.Kind()
 	for i := range kind.Keys {
-		key, text := &kind.Keys[i], ""
+		key := &kind.Keys[i]
+		var text string
 		read(b, key.Name, &text, func(given cty.Value) (string, error) {
 			if key.Unit == state.BytesPerSecond {
 				warnOfBareRate(b, v.Entity, key.Name, given)
@@ -179,7 +180,8 @@ func (b *block) asValues(kind *state.ValueKind, config cty.Value) (map[string]st
 			warning.Summary = "Very small value for config " + phrase.Quote(key.Name)
 			b.loader.add(warning)
 		}
-		values[key.Name], b.lines[key.Name] = text, sourceOf(at)
+		values[key.Name] = text
+		b.lines[key.Name] = sourceOf(at)
 	}
 	return values, nil
 }
@@ -189,14 +191,7 @@ func adviceForKey(kind *state.ValueKind, name string) string {
 	hasWord := func(words ...string) bool {
 		return slices.ContainsFunc(words, func(word string) bool { return strings.Contains(name, word) })
 	}
-	meant := phrase.Nearest(name, lists.Map(kind.Keys, func(k state.ValueKey) string { return k.Name }))
-	known, isTopicConfig := topicconfig.KnownKey(cmp.Or(topicconfig.SuggestKey(name), name))
-	if isTopicConfig && kind.Key(known.Broker) != nil {
-		meant = cmp.Or(meant, known.Broker)
-	}
-	if inMs := strings.NewReplacer(".hours", ".ms", ".minutes", ".ms").Replace(name); kind.Key(inMs) != nil {
-		meant = inMs
-	}
+	meant := intendedKey(kind, name)
 	switch {
 	case kind != state.BrokerDefaults:
 		return "ballast does not know it." + phrase.Suggestion(meant)
@@ -212,6 +207,24 @@ func adviceForKey(kind *state.ValueKind, name string) string {
 		topicconfig.KafkaVersion, phrase.Suggestion(meant))
 }
 
+// intendedKey guesses which key of a kind the user meant by an unknown name. It returns "" if it has no guess.
+func intendedKey(kind *state.ValueKind, name string) string {
+	inMilliseconds := strings.NewReplacer(".hours", ".ms", ".minutes", ".ms").Replace(name)
+	if kind.Key(inMilliseconds) != nil {
+		return inMilliseconds
+	}
+	keys := lists.Map(kind.Keys, func(k state.ValueKey) string { return k.Name })
+	if similar := phrase.Nearest(name, keys); similar != "" {
+		return similar
+	}
+	// Topics and brokers have different names for one config, such as retention.ms and log.retention.ms.
+	known, isTopicConfig := topicconfig.KnownKey(cmp.Or(topicconfig.SuggestKey(name), name))
+	if isTopicConfig && kind.Key(known.Broker) != nil {
+		return known.Broker
+	}
+	return ""
+}
+
 // asValue accepts the value of a key, with or without a unit, and returns it in the form that Kafka expects.
 func asValue(kind *state.ValueKind, key *state.ValueKey, given cty.Value) (string, error) {
 	text, err := asConfigText(given)
@@ -222,18 +235,21 @@ func asValue(kind *state.ValueKind, key *state.ValueKey, given cty.Value) (strin
 		return "", err
 	}
 	canonical, err := topicconfig.Canonical(key.Type, text)
-	number, _ := strconv.ParseFloat(canonical, 64)
-	const largestExact = 1 << 53 // Kafka stores a quota as a double
-	switch {
-	case err != nil:
+	if err != nil {
 		return "", err
+	}
+	const largestExact = 1 << 53                   // Kafka stores a quota as a double.
+	number, _ := strconv.ParseFloat(canonical, 64) // Only the cases for numeric keys use it.
+	isValidQuota := number > 0 && number <= largestExact
+	limitsConnections := key.Name == "max.connections" || key.Name == "max.connection.creation.rate"
+	switch {
 	case canonical == "":
 		return "", errors.New("it is empty; remove the line")
-	case kind == state.Quotas && !(number > 0 && number <= largestExact):
+	case kind == state.Quotas && !isValidQuota:
 		return "", errors.New("use a number above 0 and below 9e15. For no limit, remove the line")
 	case slices.Contains(state.ThreadCounts, key.Name) && number < 1:
 		return "", errors.New("use 1 or more")
-	case (key.Name == "max.connections" || key.Name == "max.connection.creation.rate") && number < 1:
+	case limitsConnections && number < 1:
 		return "", errors.New("use 1 or more. With 0, Kafka refuses all connections, so nobody could undo the change. " +
 			"For no limit, use 2147483647")
 	case key.Type == state.TypeDouble:
@@ -277,9 +293,13 @@ func CanDeclareValue(e state.Entity, key, value string) bool {
 // canDeclareEntity reports whether a block can be written that names exactly this entity.
 func canDeclareEntity(e state.Entity) bool {
 	kind := e.Kind()
-	if kind != state.Quotas {
-		isUnnamed := e.Name == "" // A kind that exists only once must have no name, and any other needs one.
-		return kind != nil && kind.IsSingle == isUnnamed && isRepresentable(e.Name)
+	switch {
+	case kind == nil:
+		return false
+	case kind.IsSingle:
+		return e.Name == ""
+	case kind != state.Quotas:
+		return e.Name != "" && isRepresentable(e.Name)
 	}
 	selectors := kind.SelectorsOf(e.Name)
 	if selectors == nil {
@@ -339,7 +359,7 @@ func quotaEntityOf(selectors map[string]string) (_ state.QuotaEntity, invalid st
 		case attribute == state.QuotaIP && len(selectors) > 1:
 			return nil, attribute, errors.New("a quota for an address cannot have a principal or a client_id. Write two blocks")
 		case name == state.Wildcard:
-			entity[attribute] = nil
+			entity[attribute] = nil // This is Kafka's default entity.
 		case attribute == state.QuotaIP && addressErr != nil:
 			return nil, attribute, errors.New(`use one IP address, or "*" for each address`)
 		case name == "<default>":

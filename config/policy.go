@@ -105,25 +105,14 @@ func (l *loader) evaluatePolicy(p Policy, condition, message hclsyntax.Expressio
 	}
 	ctx := l.ctx.NewChild()
 	ctx.Variables = in.variables()
-	// Each team has its own budget, so that its topics cannot make the policies of others fail.
-	outer := *l.budget
-	ofTeam, known := l.policyBudgets[in.Topic.Team]
-	if !known || p.OfPlan {
-		ofTeam = budget.Budget{Left: budget.Total}
-	}
-	// An exhausted budget stays exhausted, so that a policy that cannot be evaluated never passes.
-	*l.budget = budget.Budget{Left: ofTeam.Left + budget.PolicyAllowance, Err: ofTeam.Err}
-	defer func() {
-		if !p.OfPlan {
-			l.policyBudgets[in.Topic.Team] = *l.budget
-		}
-		*l.budget = outer
-	}()
+	restoreBudget := l.usePolicyBudget(p, in.Topic.Team)
+	defer restoreBudget()
 	if p.usesEdits && in.Plan.Edits != nil {
 		// Raise the limits in proportion to the length of plan.edits. A large drain can have more
 		// edits than the usual limits allow.
-		l.budget.Slack = in.Plan.Edits.addTo(ctx.Variables)
-		l.budget.Left += l.budget.Slack
+		allowance := in.Plan.Edits.addTo(ctx.Variables)
+		l.budget.Slack = allowance
+		l.budget.Left += allowance
 	}
 	evaluation := *l // The copy collects only the diagnostics of this evaluation.
 	evaluation.Set = diag.Set{}
@@ -137,6 +126,26 @@ func (l *loader) evaluatePolicy(p Policy, condition, message hclsyntax.Expressio
 		evaluation.add(violation.About(topic).Evaluating(condition, ctx))
 	}
 	return evaluation.All
+}
+
+// usePolicyBudget replaces l.budget for one evaluation of a policy, and returns a function that restores it.
+//
+// A policy about the whole plan gets a fresh budget. Other policies spend the budget of the topic's team, so that
+// one team's topics cannot make policies fail for other teams.
+func (l *loader) usePolicyBudget(p Policy, team string) (restore func()) {
+	outer := *l.budget
+	available := budget.Budget{Left: budget.Total}
+	if ofTeam, known := l.policyBudgets[team]; known && !p.OfPlan {
+		available = ofTeam
+	}
+	// An exhausted budget stays exhausted, so that a policy that cannot be evaluated never passes.
+	*l.budget = budget.Budget{Left: available.Left + budget.PolicyAllowance, Err: available.Err}
+	return func() {
+		if !p.OfPlan {
+			l.policyBudgets[team] = *l.budget
+		}
+		*l.budget = outer
+	}
 }
 
 // usesVariable reports whether an expression refers to one of the named top-level variables, such as "each".

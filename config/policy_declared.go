@@ -83,14 +83,15 @@ func (p *Policy) declaredTopic(t *Topic, team string, object cty.Type) cty.Value
 	return cty.ObjectVal(values)
 }
 
-// declaredConfig returns topic.config with the keys that the topic states or the condition reads. If the
-// condition reads the map as a whole, or asks whether it has an undeclared key, the map is unknown, because
-// only the cluster knows the inherited keys.
+// declaredConfig returns topic.config with the keys that the topic states or the condition reads.
+//
+// Only the cluster knows which other keys the topic inherits. So the whole map is unknown if the condition reads
+// all of it, or tests for a key that the topic does not state.
 func (p *Policy) declaredConfig(t *Topic) cty.Value {
 	unknown := cty.UnknownVal(cty.Map(cty.String))
 	values := map[string]cty.Value{}
 	for _, r := range p.reads {
-		names := namesIn(r.path)
+		names := namesIn(r.path) // For example: topic, config, retention.ms
 		readsConfig := names[0] == "topic" && (len(names) == 1 || names[1] == "config")
 		if !readsConfig {
 			continue

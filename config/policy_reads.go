@@ -17,9 +17,10 @@ import (
 // policyRead is one reference to the variables topic, change or plan.
 type policyRead struct {
 	path hcl.Traversal
-	// word is set if the condition only asks whether the value is this word, or contains it.
+	// word is set if the condition only looks for this word in the value, as in change.action == "delete".
 	word *string
-	// asksForKey means that the condition asks whether the map has the last key of the path.
+	// asksForKey means that the condition tests whether a key exists, as in contains(keys(topic.config), "a").
+	// The path then ends with that key.
 	asksForKey bool
 }
 
@@ -35,6 +36,7 @@ func (p *Policy) ReadsTheSame(a, b PolicyInput) bool {
 }
 
 // valueIn returns the value that the reference reads. If the map lacks the key, it returns cty.DynamicVal.
+// If r.word is set, the result is a bool that says whether the value has that word.
 func (r policyRead) valueIn(ctx *hcl.EvalContext) cty.Value {
 	v, _ := r.path.TraverseAbs(ctx)
 	if r.word == nil {
@@ -83,8 +85,8 @@ func (l *loader) readsOf(condition hclsyntax.Expression) []policyRead {
 	return slices.Collect(maps.Values(narrowed))
 }
 
-// selectionIn returns the operands of a node that has one of the forms listed at readsOf. For any other node,
-// the result whole is nil.
+// selectionIn splits a node that reads only a part of a value. For MAP[KEY], it returns MAP, KEY and true. For
+// contains(LIST, WORD), it returns LIST, WORD and false. For a form that readsOf does not list, it returns nil.
 func (l *loader) selectionIn(node hclsyntax.Node) (whole, part hclsyntax.Expression, isKey bool) {
 	switch e := node.(type) {
 	case *hclsyntax.IndexExpr:

@@ -19,7 +19,7 @@ import (
 // policyActions are the values of change.action.
 var policyActions = []string{"create", "update", "delete", "none"}
 
-// editFields are the values that the attribute field has in plan.edits.
+// editFields are the values of plan.edits[*].field.
 var editFields = []string{
 	"exists", "partitions", "replication_factor", "config", "replicas", "leaders", "cordon", "log_dir", "acl", "value",
 }
@@ -32,11 +32,13 @@ func (l *loader) checkPolicyWords(e hclsyntax.Expression) {
 			loops = append(loops, loop)
 		}
 		if pair := comparedIn(node); pair != nil {
-			first, second := originOf(pair[0], loops), originOf(pair[1], loops)
-			l.checkWords(first, second)
-			l.checkWords(second, first)
-			l.checkFields(editAttribute(pair[0], loops), second)
-			l.checkFields(editAttribute(pair[1], loops), first)
+			// The words to check can be on either side.
+			left, right := pair[0], pair[1]
+			leftOrigin, rightOrigin := originOf(left, loops), originOf(right, loops)
+			l.checkWords(leftOrigin, rightOrigin)
+			l.checkWords(rightOrigin, leftOrigin)
+			l.checkFields(editAttribute(left, loops), rightOrigin)
+			l.checkFields(editAttribute(right, loops), leftOrigin)
 		}
 		if reference, isReference := node.(*hclsyntax.ScopeTraversalExpr); isReference && len(reference.Traversal) > 1 {
 			if name := editAttribute(reference, loops); name != "" && !editType.HasAttribute(name) {
@@ -94,7 +96,7 @@ func loopOf(reference *hclsyntax.ScopeTraversalExpr, loops []*hclsyntax.ForExpr)
 
 // editAttribute returns the attribute that an expression takes from the elements of plan.edits, or "".
 func editAttribute(e hclsyntax.Expression, loops []*hclsyntax.ForExpr) string {
-	anyEdit := []string{"plan", "edits", ""}
+	anyEdit := []string{"plan", "edits", anyElement}
 	path := pathOf(e, loops)
 	if len(path) > len(anyEdit) && slices.Equal(path[:len(anyEdit)], anyEdit) {
 		return path[len(anyEdit)]
@@ -102,20 +104,27 @@ func editAttribute(e hclsyntax.Expression, loops []*hclsyntax.ForExpr) string {
 	return ""
 }
 
-// pathOf is like namesIn, but also follows loops and splats. The name "" stands for an element of a list. The
-// result is empty or starts with "" if the origin is unknown.
+// anyElement is the step of a path that stands for an element of a list.
+const anyElement = ""
+
+// pathOf is like namesIn, but also follows loops and splats. For both plan.edits[*].field and
+// [for e in plan.edits : e.field], it returns "plan", "edits", anyElement and "field". If the origin is unknown,
+// the result is empty or starts with anyElement.
 func pathOf(expression hclsyntax.Expression, loops []*hclsyntax.ForExpr) []string {
-	elementOf := func(list []string) []string {
-		if len(list) > 2 { // A loop or a splat has already selected the elements.
-			return list
+	const stepsToList = 2 // as in plan.edits
+	elementOf := func(path []string) []string {
+		if len(path) > stepsToList { // A loop or a splat has already selected the elements.
+			return path
 		}
-		return append(list, "")
+		return append(path, anyElement)
 	}
 	switch e := hcl.UnwrapExpression(expression).(type) {
 	case *hclsyntax.ScopeTraversalExpr:
 		names := namesIn(e.Traversal)
 		if i := loopOf(e, loops); i >= 0 {
-			return append(elementOf(pathOf(loops[i].CollExpr, loops[:i])), names[1:]...)
+			collection := pathOf(loops[i].CollExpr, loops[:i])
+			attributes := names[1:] // The first name is the loop's variable.
+			return append(elementOf(collection), attributes...)
 		}
 		return names
 	case *hclsyntax.ForExpr:
@@ -170,7 +179,9 @@ const maxUnknownWords = 10
 // wordsOutside returns the strings in a constant expression that are not among the valid ones.
 func (l *loader) wordsOutside(e hclsyntax.Expression, valid []string) (words []string) {
 	for _, v := range cty.DeepValues(l.quietValue(e)) {
-		if word := budget.TextOf(v); word != "" && !slices.Contains(valid, word) && len(words) < maxUnknownWords {
+		word := budget.TextOf(v)
+		isUnknown := word != "" && !slices.Contains(valid, word)
+		if isUnknown && len(words) < maxUnknownWords {
 			words = append(words, word)
 		}
 	}

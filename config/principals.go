@@ -59,7 +59,9 @@ var Activities = []Activity{
 	{Attribute: "owns", Operation: state.OpAll, Kind: state.OnTopic},
 }
 
+// In these patterns, \pC is a control or other invisible character, and \PC is any other character.
 var (
+	// principalName matches TYPE:* and TYPE:NAME, unless NAME ends in *.
 	principalName = regexp.MustCompile(`^[A-Za-z]\w*:(\*|\PC*[^*\pC])$`)
 	topicOrPrefix = regexp.MustCompile(`^[A-Za-z0-9._-]*\*?$`)
 	nameOrPrefix  = regexp.MustCompile(`^[^*\pC]*\*?$`)
@@ -142,17 +144,18 @@ func checkPrincipal(b *block, p *Principal, label hcl.Range) {
 	// Kafka accepts any name, and so do allow and deny blocks. In a block with attributes such as
 	// "writes", an unusual name is more likely a mistake.
 	isLikelyMistake := hasActivity && !isName(p.Name, principalName)
+	inTeamFolder := p.Folder != ""
 	switch {
 	case !strings.Contains(p.Name, ":"), isLikelyMistake:
 		b.fail("invalid_name", "Invalid principal "+phrase.Quote(p.Name),
 			`Write it as TYPE:NAME, such as "User:app". The only wildcard is "User:*".`, label)
-	case p.Folder != "" && p.AllowClusterLockout:
+	case inTeamFolder && p.AllowClusterLockout:
 		b.fail("not_allowed_in_team", "A team cannot set allow_cluster_lockout",
 			"Remove the line. A team's blocks change no ACL of the cluster.", label)
-	case p.Folder != "" && strings.HasSuffix(p.Name, ":*"):
+	case inTeamFolder && strings.HasSuffix(p.Name, ":*"):
 		b.fail("not_allowed_in_team", "A team cannot declare principal "+phrase.Quote(p.Name),
 			"This principal matches every client. Move the block out of the team's folder, into the top folder.", label)
-	case p.Folder != "" && p.Name == b.loader.ownPrincipal:
+	case inTeamFolder && p.Name == b.loader.ownPrincipal:
 		b.fail("not_allowed_in_team", "A team cannot declare principal "+phrase.Quote(p.Name),
 			"It is ballast's own. Move the block out of the team's folder, into the top folder.", label)
 	}

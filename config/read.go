@@ -29,7 +29,7 @@ type block struct {
 	labels []string
 	// path has the types of the block and of the blocks around it, such as "topic.replicas".
 	path string
-	// prefix, such as "replicas.", begins each key that this block adds to the field lines.
+	// prefix begins the keys that this block adds to b.lines, such as "replicas." in "replicas.racks".
 	prefix string
 	// lines records the place of each attribute that was read and is not null.
 	lines map[string]diag.Source
@@ -227,14 +227,17 @@ func (l *loader) withHint(d diag.Diagnostic, path string) diag.Diagnostic {
 	name := l.text(d.At)
 	hasConfig := schema.HasName(path, "config")
 	key := topicconfig.SuggestKey(name)
-	parent, isOn := strings.CutSuffix(path, ".on")
+	parent, inOverride := strings.CutSuffix(path, ".on")
 	hint := habits.Hint(habits.Name, name)
+	isOnlyForTopics := schema.HasName("topic", name) && !schema.HasName("defaults", name)
+	isOnlyForParent := schema.HasName(parent, name) && !schema.HasName(path, name)
+	hasClustersButNoOverrides := schema.HasName(path, "clusters") && !schema.HasName(path, "on")
 	switch {
-	case strings.HasPrefix(path, "defaults") && schema.HasName("topic", name) && !schema.HasName("defaults", name):
+	case strings.HasPrefix(path, "defaults") && isOnlyForTopics:
 		d.Detail = fmt.Sprintf("Only topic blocks can set %s.", name)
-	case isOn && schema.HasName(parent, name) && !schema.HasName(path, name):
+	case inOverride && isOnlyForParent:
 		d.Detail = fmt.Sprintf("An on block cannot have %s. Move it to the %s block.", name, parent)
-	case name == "on" && schema.HasName(path, "clusters") && !schema.HasName(path, name):
+	case name == "on" && hasClustersButNoOverrides:
 		d.Detail = fmt.Sprintf(`A %s block cannot have on. Write one block for each cluster, with clusters = ["NAME"].`, path)
 	case path == "broker" && (name == "config" || name == "configs"):
 		d.Detail = "ballast does not manage the configs of single brokers. " +
@@ -245,7 +248,7 @@ func (l *loader) withHint(d diag.Diagnostic, path string) diag.Diagnostic {
 	case path == "cluster" && schema.HasName("cluster.sasl", name):
 		d.Detail = fmt.Sprintf("Move it into a sasl block: sasl { %s = … }", name)
 	case strings.HasPrefix(path, "cluster."):
-		// The message of hcl already suggests the right name, such as username for user.
+		return d // The message of hcl already suggests the right name, such as "username" for "user".
 	case hint != "":
 		d.Detail = hint
 	case hasConfig && state.ValueKindOf(path) != nil:

@@ -13,7 +13,7 @@ import (
 )
 
 // FitRemedy adapts a remedy to the files. If the remedy declares a block that already exists, it points to
-// that block instead. With several clusters, a new broker block gets a clusters attribute.
+// that block instead. With several clusters, a new broker or defaults block gets a clusters attribute.
 func (d *Desired) FitRemedy(r diag.Remedy) diag.Remedy {
 	file, problems := hclsyntax.ParseConfig([]byte(r.Declare), "", hcl.InitialPos)
 	if r.In != "" || r.Declare == "" || problems.HasErrors() {
@@ -22,13 +22,15 @@ func (d *Desired) FitRemedy(r diag.Remedy) diag.Remedy {
 	blocks := file.Body.(*hclsyntax.Body).Blocks
 	var declarations, existing []string
 	for _, block := range blocks {
-		text, header := string(block.Range().SliceBytes(file.Bytes)), string(block.DefRange().SliceBytes(file.Bytes))
+		text := string(block.Range().SliceBytes(file.Bytes))
+		header := string(block.DefRange().SliceBytes(file.Bytes))
 		body := strings.TrimSpace(r.Declare[block.OpenBraceRange.End.Byte:block.CloseBraceRange.Start.Byte])
 		at := sourceOfBlock(d, block)
 		exists := at.File != ""
 		switch {
 		case exists && len(blocks) == 1:
-			r.In, text = header+" ("+at.Place()+")", body
+			r.In = header + " (" + at.Place() + ")"
+			text = body
 		case exists:
 			existing = append(existing, header+" ("+at.Place()+")")
 		case (block.Type == "broker" || block.Type == "defaults") && len(d.Identities) > 1:
@@ -46,10 +48,11 @@ func (d *Desired) FitRemedy(r diag.Remedy) diag.Remedy {
 
 // sourceOfBlock returns the place of a block that can be declared only once. It is zero if the files lack that block.
 func sourceOfBlock(d *Desired, block *hclsyntax.Block) diag.Source {
-	id, err := strconv.ParseInt(strings.Join(block.Labels, ""), 10, 32)
 	switch {
-	case block.Type == "broker" && err == nil:
-		return d.DeclaredBroker(state.BrokerID(id)).Source
+	case block.Type == "broker":
+		if id, err := strconv.ParseInt(strings.Join(block.Labels, ""), 10, 32); err == nil {
+			return d.DeclaredBroker(state.BrokerID(id)).Source
+		}
 	case block.Type == "unmanaged":
 		return d.Unmanaged.Source
 	case block.Type == "balance" && d.Balance != nil:

@@ -132,8 +132,8 @@ const maxShownPath = 120
 // hideCredentials hides an attribute of the cluster block, unless it is known to be harmless.
 func (l *loader) hideCredentials(name string, e hclsyntax.Expression, lines []reviewLine) []reviewLine {
 	call, isCall := hcl.UnwrapExpression(e).(*hclsyntax.FunctionCallExpr)
-	namesVariable := isCall && call.Name == "env" && len(call.Args) == 1
-	if namesVariable || slices.Contains(publicAttributes, name) {
+	onlyNamesEnvVariable := isCall && call.Name == "env" && len(call.Args) == 1
+	if onlyNamesEnvVariable || slices.Contains(publicAttributes, name) {
 		return lines
 	}
 	path, isText := l.plainText(e)
@@ -173,7 +173,8 @@ func (l *loader) describeExpression(e hclsyntax.Expression) []reviewLine {
 	lines := []reviewLine{{shown: l.text(e.Range())}}
 	for _, name := range slices.Sorted(maps.Keys(inputs)) {
 		v := l.quietValue(inputs[name])
-		if _, isFile := inputs[name].(*hclsyntax.FunctionCallExpr); v.IsWhollyKnown() && !isFile {
+		_, isFile := inputs[name].(*hclsyntax.FunctionCallExpr)
+		if v.IsWhollyKnown() && !isFile {
 			lines = append(lines, reviewLine{shown: "# " + name + " = " + hclfile.ValueText(v)})
 		} else {
 			lines = append(lines, reviewLine{shown: "# " + name + " is not shown", hidden: v.GoString()})
@@ -214,5 +215,5 @@ func callsOf(node hclsyntax.Node, function string) []*hclsyntax.FunctionCallExpr
 	slices.SortFunc(calls, func(a, b *hclsyntax.FunctionCallExpr) int {
 		return a.NameRange.Start.Byte - b.NameRange.Start.Byte
 	})
-	return slices.Compact(calls)
+	return slices.Compact(calls) // A call that budget.Meter has wrapped is found twice.
 }

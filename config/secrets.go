@@ -37,6 +37,7 @@ const (
 )
 
 // credentialText matches files with credentials: keys, keytabs, ticket caches, and Kafka's client properties.
+// Keytabs and ticket caches begin with the byte 5 and a version from 1 to 4.
 var credentialText = regexp.MustCompile(
 	`^\x05[\x01-\x04]|PRIVATE KEY-----|sasl\.jaas\.config|ssl\.\w+\.password|\.client\.secret`)
 
@@ -46,9 +47,12 @@ var credentialName = regexp.MustCompile(`(?i)(PASSWORD|PASSWD|SECRET|TOKEN|ACCES
 // credentialAttributes are the attributes of the tls and sasl blocks whose values have the type Secret.
 var credentialAttributes = []string{"password", "token", "cert_pem", "key_pem", "key_password"}
 
-// clusterScopes returns the two scopes of the cluster block. The first is for the attributes whose
-// values appear in messages, such as bootstrap. The second is for the others. Once the second has
-// read an environment variable, that variable counts as a credential, and the first refuses it.
+// clusterScopes returns the two scopes of the cluster block:
+//   - shown is for the attributes whose values appear in messages, such as bootstrap,
+//   - private is for the attributes that can hold credentials.
+//
+// An environment variable that was read in the private scope counts as a credential. From then on, env() refuses
+// that variable in the shown scope.
 func (l *loader) clusterScopes() (shown, private scope) {
 	isCredential := map[string]bool{}
 	variables := map[string]cty.Value{}
@@ -113,7 +117,7 @@ func (l *loader) envFunction(check func(name string) error) function.Function {
 					return cty.StringVal(value), budget.CheckText(value)
 				}
 			}
-			if len(args) == 2 {
+			if hasDefault := len(args) == 2; hasDefault {
 				return args[1], nil
 			}
 			if l.options.Offline {
@@ -145,16 +149,19 @@ func (l *loader) checkSecretAccess(e hclsyntax.Expression, references []hcl.Trav
 	for _, t := range references {
 		name := t.RootName() + "." + hclfile.ReferencedName(t)
 		v := l.variables[hclfile.ReferencedName(t)]
+		isVariable := t.RootName() == "var" && v != nil
 		switch {
-		case in.secrets != allSecrets && t.RootName() == "var" && v != nil && v.sensitive:
+		case isVariable && v.sensitive && in.secrets != allSecrets:
 			refuse("sensitive_value", "Sensitive variable "+phrase.Quote(v.name)+" cannot be used here",
 				"Only the credentials in the cluster block can use it. Use a variable that is not sensitive.",
 				t.SourceRange())
 		case l.hidden[name]:
 			refuse("sensitive_value", "A team cannot use "+name,
 				"It is part of the cluster's credentials. Use another variable or local.", t.SourceRange())
-		case !in.seesOutsideValues && t.RootName() == "var" && v != nil:
-			ok = l.checkInCommit(v, t.SourceRange()) && ok
+		case isVariable && !in.seesOutsideValues:
+			if !l.checkInCommit(v, t.SourceRange()) {
+				ok = false
+			}
 		}
 	}
 	return ok
@@ -197,8 +204,10 @@ func (l *loader) namesOnlyItsInput(d *hcl.Diagnostic) bool {
 	}
 	public, isText := l.plainText(call.Args[0])
 	actual, _ := call.Args[0].Value(d.EvalContext)
-	// If the argument has another value with secrets than without, the error would show a secret.
-	return isText && public == budget.TextOf(actual) && len(callsOf(call.Args[0], "file")) == 0
+	// The error quotes the argument, so the argument must come neither from a secret nor from a file's content.
+	isSameWithoutSecrets := isText && public == budget.TextOf(actual)
+	readsFile := len(callsOf(call.Args[0], "file")) > 0
+	return isSameWithoutSecrets && !readsFile
 }
 
 // credentialExpressions returns the expressions of the credentialAttributes of all clusters.
@@ -215,7 +224,7 @@ func (l *loader) credentialExpressions() (found []hclsyntax.Expression) {
 }
 
 // credentialInputs returns the variables and locals that the credentials of any cluster are made from, as
-// "var.NAME" and "local.NAME". It includes the locals that use one of these, since they could reveal it.
+// "var.NAME" and "local.NAME". A local that uses such an input could reveal it, and so is included too.
 func (l *loader) credentialInputs() map[string]bool {
 	inputs := map[string]bool{}
 	var add func(e hclsyntax.Expression)
@@ -232,14 +241,15 @@ func (l *loader) credentialInputs() map[string]bool {
 	for _, e := range l.credentialExpressions() {
 		add(e)
 	}
-	// Repeat until a pass over all locals finds no new one.
-	for known := 0; known < len(inputs); {
-		known = len(inputs)
+	isInput := func(name string) bool { return inputs[name] }
+	for foundMore := len(inputs) > 0; foundMore; {
+		countBefore := len(inputs)
 		for name, other := range l.locals {
-			if slices.ContainsFunc(l.namesOf(other.attr.Expr.Variables()), func(used string) bool { return inputs[used] }) {
+			if slices.ContainsFunc(l.namesOf(other.attr.Expr.Variables()), isInput) {
 				inputs["local."+name] = true
 			}
 		}
+		foundMore = len(inputs) > countBefore
 	}
 	return inputs
 }
@@ -271,13 +281,15 @@ func valueReferences(e hclsyntax.Expression) []hcl.Traversal {
 // "local.NAME". A reference to var or local as a whole reads all.
 func (l *loader) namesOf(references []hcl.Traversal) (names []string) {
 	for _, t := range references {
-		read := []string{hclfile.ReferencedName(t)}
-		if read[0] == "" && t.RootName() == "var" {
-			read = slices.Sorted(maps.Keys(l.variables))
-		} else if read[0] == "" && t.RootName() == "local" {
-			read = slices.Sorted(maps.Keys(l.locals))
+		referenced := hclfile.ReferencedName(t)
+		isWholeObject := referenced == ""
+		readable := []string{referenced}
+		if isWholeObject && t.RootName() == "var" {
+			readable = slices.Sorted(maps.Keys(l.variables))
+		} else if isWholeObject && t.RootName() == "local" {
+			readable = slices.Sorted(maps.Keys(l.locals))
 		}
-		for _, name := range read {
+		for _, name := range readable {
 			names = append(names, t.RootName()+"."+name)
 		}
 	}
@@ -298,5 +310,8 @@ func (l *Loaded) CanShowVariable(name string) bool {
 		return false
 	}
 	v := cmp.Or(l.loader.variables[name], l.loader.skippedVariables[name])
-	return v != nil && !v.sensitive && !credentialName.MatchString(name) && !l.loader.credentialInputs()["var."+name]
+	if v == nil || v.sensitive || credentialName.MatchString(name) {
+		return false
+	}
+	return !l.loader.credentialInputs()["var."+name]
 }

@@ -21,8 +21,10 @@ func Starter(c Cluster, brokers int, hasGroups bool) []byte {
 		addresses = append(addresses, text(address))
 	}
 	var connection []string
-	if len(addresses) > 0 || c.PropertiesFile == "" {
-		connection = append(connection, "bootstrap = ["+cmp.Or(strings.Join(addresses, ", "), `"localhost:9092"`)+"]")
+	if len(addresses) > 0 {
+		connection = append(connection, "bootstrap = ["+strings.Join(addresses, ", ")+"]")
+	} else if c.PropertiesFile == "" {
+		connection = append(connection, `bootstrap = ["localhost:9092"]`)
 	}
 	if c.PropertiesFile != "" {
 		connection = append(connection, "properties_file = "+text(c.PropertiesFile))
@@ -39,13 +41,14 @@ func Starter(c Cluster, brokers int, hasGroups bool) []byte {
 		journal = "# The backend \"kafka\" lets all machines share one lock, but needs consumer groups.\n" +
 			"journal {\nbackend = \"local\"\n}"
 	}
-	out, _ := hclfile.Format("cluster.hcl", []byte(strings.NewReplacer(
+	placeholders := strings.NewReplacer(
 		"NAME", text(cmp.Or(c.Name, "main")),
 		"CONNECTION", strings.Join(connection, "\n"),
 		"CLUSTER_ID", id,
 		"JOURNAL", journal,
 		"DEFAULTS", starterDefaults(c, brokers),
-	).Replace(starter)))
+	)
+	out, _ := hclfile.Format("cluster.hcl", []byte(placeholders.Replace(starter)))
 	return out
 }
 
@@ -65,7 +68,8 @@ func StarterReplication(c Cluster, brokers int) (factor, minISR int) {
 // starterDefaults returns a defaults block with the values of StarterReplication.
 func starterDefaults(c Cluster, brokers int) string {
 	factor, minISR := StarterReplication(c, brokers)
-	comment, values := "# Settings for all topics.", fmt.Sprintf("replication_factor = %d", factor)
+	comment := "# Settings for all topics."
+	values := fmt.Sprintf("replication_factor = %d", factor)
 	if minISR > 0 {
 		values += fmt.Sprintf("\nmin_insync_replicas = %d", minISR)
 	} else if !c.Hosted {

@@ -62,7 +62,15 @@ func (l *loader) evaluateFolder(d *Desired, team *Team, hidden map[string]bool) 
 	own.readLocals()
 	own.dropOtherClusters()
 	principals := own.readPrincipals(team)
-	topics := slices.DeleteFunc(own.readDeclarations(d), func(t *declaration) bool { return !own.checkOwner(d, team, t) })
+	var topics []*declaration
+	for _, t := range own.readDeclarations(d) {
+		if team.Topics == nil { // The team block has an error, which is already reported.
+			t.broken = true
+			topics = append(topics, t)
+		} else if own.checkOwner(d, team, t) {
+			topics = append(topics, t)
+		}
+	}
 
 	l.dropSyntax(names, topics)
 
@@ -186,10 +194,6 @@ func (l *loader) checkTeamFolder(folder string) {
 // attributed to the topic, because it must stop the plans of this team and not those of the topic's
 // owner.
 func (l *loader) checkOwner(d *Desired, team *Team, t *declaration) bool {
-	if team.Topics == nil { // The team block has an error, which is already reported.
-		t.broken = true
-		return true
-	}
 	if t.nameUnknown || team.OwnsTopic(t.name) {
 		return true
 	}
@@ -217,15 +221,21 @@ func (d *Desired) WithoutTeams(names []string) *Desired {
 	for i := range out.Teams {
 		out.Teams[i].Broken = out.Teams[i].Broken || slices.Contains(names, out.Teams[i].Name)
 	}
-	keeps := func(topic string) bool {
-		isLeftOut := slices.Contains(names, d.TeamOf(topic))
-		if isLeftOut {
-			out.Broken = append(out.Broken, topic)
+	out.Topics, out.Absent = nil, nil
+	for _, t := range d.Topics {
+		if slices.Contains(names, d.TeamOf(t.Name)) {
+			out.Broken = append(out.Broken, t.Name)
+		} else {
+			out.Topics = append(out.Topics, t)
 		}
-		return !isLeftOut
 	}
-	out.Topics = lists.Filter(d.Topics, func(t Topic) bool { return keeps(t.Name) })
-	out.Absent = lists.Filter(d.Absent, func(t AbsentTopic) bool { return keeps(t.Name) })
+	for _, t := range d.Absent {
+		if slices.Contains(names, d.TeamOf(t.Name)) {
+			out.Broken = append(out.Broken, t.Name)
+		} else {
+			out.Absent = append(out.Absent, t)
+		}
+	}
 	out.Principals = lists.Filter(d.Principals, func(p Principal) bool { return !slices.Contains(names, p.Folder) })
 	out.sortTopics()
 	return &out
@@ -235,6 +245,7 @@ func (d *Desired) WithoutTeams(names []string) *Desired {
 func (l *loader) warnOfUnreadFiles(teamFolders []string) {
 	const maxWarnings = 20
 	unread := slices.DeleteFunc(slices.Clone(l.subfolders.Files), func(name string) bool {
+		// In l.files, a -var-file has the path that the user gave, which includes the directory.
 		isVarFile := l.files[filepath.Join(l.dir, name)] != nil
 		isOfTeam := slices.ContainsFunc(teamFolders, func(folder string) bool { return strings.HasPrefix(name, folder) })
 		return isOfTeam || isVarFile
@@ -252,18 +263,18 @@ func (l *loader) warnOfUnreadFiles(teamFolders []string) {
 	}
 }
 
-// ownBlock matches the start of a block that ballast has, and that Terraform does not have.
-var ownBlock = regexp.MustCompile(
+// ballastBlock matches the start of a block that ballast has, and that Terraform does not have.
+var ballastBlock = regexp.MustCompile(
 	`(?m)^(topic|absent_topic|principal|absent_principal|quota|broker|broker_defaults|defaults|balance|policy)\s*["{]`)
 
 // warnOfMisnamedFiles warns of files such as main.tf that have ballast's blocks.
 func (l *loader) warnOfMisnamedFiles() {
 	const maxReads = 50 // A team's folder can have any number of such files.
 	names := lists.Filter(l.subfolders.Misnamed, func(name string) bool {
-		return !strings.Contains(name, "/") || strings.HasPrefix(name, hclfile.TeamsFolder)
+		return isInTopFolder(name) || strings.HasPrefix(name, hclfile.TeamsFolder)
 	})
 	for _, name := range names[:min(len(names), maxReads)] {
-		if text, err := hclfile.ReadConfiguration(l.source, name); err == nil && ownBlock.Match(text) {
+		if text, err := hclfile.ReadConfiguration(l.source, name); err == nil && ballastBlock.Match(text) {
 			l.add(diag.WarningAt("file_not_read", "File "+phrase.Quote(name)+" is not read",
 				"Its declarations have no effect, because ballast reads only *.hcl files. Rename the file.",
 				hcl.Range{Filename: name}))

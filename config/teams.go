@@ -54,8 +54,8 @@ func (t *Team) owns(r state.Resource) bool {
 
 // reachesJournal reports whether a resource covers the topic of a journal, or the group of its lock.
 func (t *Team) reachesJournal(r state.Resource) bool {
-	return r.Kind != state.OnTransactionalID &&
-		slices.ContainsFunc(t.journals, func(name string) bool { return r.Covers(state.Resource{Kind: r.Kind, Name: name}) })
+	covers := func(name string) bool { return r.Covers(state.Resource{Kind: r.Kind, Name: name}) }
+	return r.Kind != state.OnTransactionalID && slices.ContainsFunc(t.journals, covers)
 }
 
 // IsOfBrokenTeam reports whether a topic belongs to a team whose folder cannot be read.
@@ -104,8 +104,9 @@ func (d *Desired) ExpandTargets(targets []string) ([]string, error) {
 		if strings.HasPrefix(target, "principal.") {
 			expanded = append(expanded, "team.*."+target)
 		}
-		name, isTeam := strings.CutPrefix(target, "team.")
-		if !isTeam || strings.Contains(name, ".") {
+		name, hasTeam := strings.CutPrefix(target, "team.")
+		isWholeTeam := hasTeam && !strings.Contains(name, ".") // unlike "team.a.principal.User:app"
+		if !isWholeTeam {
 			expanded = append(expanded, target)
 			continue
 		}

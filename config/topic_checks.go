@@ -47,10 +47,9 @@ func checkTopic(t *Topic, d *Desired) []diag.Diagnostic {
 	return c.found
 }
 
-// rulesFor returns the configuration that a topic's block is checked against. When a git commit is
-// loaded, it leaves out the broker blocks. Otherwise a drain would cause errors in all topics that
-// cannot leave the broker. A merge leaves such topics in place, and the planner still checks the
-// topics that change.
+// rulesFor returns the configuration that a topic's block is checked against. For a git commit, the result has no
+// broker blocks. Otherwise, merging drain = true would cause an error in each topic that cannot leave that broker.
+// A merge leaves such topics in place instead. The planner still checks the topics that change.
 func (l *loader) rulesFor(d *Desired) *Desired {
 	if l.options.Commit == nil {
 		return d
@@ -92,7 +91,6 @@ func (c *topicCheck) checkValues() {
 
 func (c *topicCheck) checkBrokers() {
 	class := c.Replicas.Class
-	rf := c.ReplicationFactor
 	if class != "" && !slices.ContainsFunc(c.desired.Classes, func(x BrokerClass) bool { return x.Name == class }) {
 		var names []string
 		for _, x := range c.desired.Classes {
@@ -104,14 +102,16 @@ func (c *topicCheck) checkBrokers() {
 	if c.allowed == nil {
 		return
 	}
-	if left := slices.DeleteFunc(slices.Clone(c.allowed), c.desired.drains); len(left) < max(rf, 1) {
+	notDraining := slices.DeleteFunc(slices.Clone(c.allowed), c.desired.drains)
+	needed := max(c.ReplicationFactor, 1) // The factor is 0 if it is not declared.
+	if len(notDraining) < needed {
 		attribute := "replicas.class"
 		if c.Replicas.Brokers != nil {
 			attribute = "replicas.brokers"
 		}
 		c.fail("too_few_brokers", attribute, "Too few brokers",
 			"Each replica of a partition needs its own broker. %s allows %d that are not draining, for %s.",
-			c.allowedBy, len(left), phrase.Count(max(rf, 1), "replica"))
+			c.allowedBy, len(notDraining), phrase.Count(needed, "replica"))
 	}
 }
 
@@ -128,7 +128,8 @@ func (c *topicCheck) checkRacks() {
 	total := 0
 	for _, rack := range slices.Sorted(maps.Keys(r.PerRack)) {
 		total += r.PerRack[rack]
-		if r.PerRack[rack] > 0 && r.Racks != nil && !slices.Contains(r.Racks, rack) {
+		isAllowed := r.Racks == nil || slices.Contains(r.Racks, rack)
+		if r.PerRack[rack] > 0 && !isAllowed {
 			c.fail("invalid_per_rack", "replicas.per_rack", "Unknown rack in per_rack",
 				"%s does not have %s.%s", c.cite("replicas.racks"), phrase.Quote(rack), phrase.DidYouMean(rack, r.Racks))
 		}

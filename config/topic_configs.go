@@ -32,11 +32,12 @@ type configValue struct {
 // readConfig reads the attributes "config" and "min_insync_replicas" of a block. It returns false
 // if "config" is invalid as a whole, so that its keys are unknown.
 func readConfig(original *block) (configs map[string]configValue, keysKnown bool) {
+	// Read from a copy with its own lines. Topic.Lines must get "config.KEY", but not the names of these two attributes.
 	b := *original
-	b.lines = map[string]diag.Source{} // Topic.Lines gets an entry for each config key, but none for these two attributes.
+	b.lines = map[string]diag.Source{}
 	read(&b, "config", &configs, b.asConfigs)
-	// An attribute that is set, but yields no map, has an error.
-	keysKnown = configs != nil || !b.isSet("config")
+	isInvalidAsWhole := b.isSet("config") && configs == nil
+	keysKnown = !isInvalidAsWhole
 	if configs == nil {
 		configs = map[string]configValue{}
 	}
@@ -51,9 +52,11 @@ func readConfig(original *block) (configs map[string]configValue, keysKnown bool
 		b.fail("duplicate_config", "Duplicate min.insync.replicas",
 			fmt.Sprintf("It is also at %s. Remove one of them.", place(first.at)), attribute.SrcRange)
 	}
-	c := configValue{at: attribute.SrcRange, invalid: minISR == 0 && b.isSet("min_insync_replicas")}
+	c := configValue{at: attribute.SrcRange}
 	if minISR > 0 {
 		c.text = strconv.Itoa(minISR)
+	} else if b.isSet("min_insync_replicas") { // The value is not null, so read has rejected it.
+		c.invalid = true
 	}
 	configs[state.MinISRConfig] = c
 	return configs, keysKnown

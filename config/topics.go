@@ -34,7 +34,9 @@ type declaration struct {
 func (l *loader) readDeclarations(d *Desired) []*declaration {
 	var all []*declaration
 	for _, in := range l.instances("topic") {
-		if reads := l.options.Only.Topic; reads != nil && !in.nameUnknown && !reads(in.name) {
+		chooses := l.options.Only.Topic
+		mayBeChosen := chooses == nil || in.nameUnknown || chooses(in.name)
+		if !mayBeChosen {
 			continue
 		}
 		t := l.openTopic(in)
@@ -75,8 +77,10 @@ func (l *loader) readTopics(d *Desired) {
 	}
 	l.checkTopicNames(all, d)
 	for _, t := range all {
+		if CheckTopicName(t.name) != nil {
+			continue // The error is reported. No live topic has such a name, so d.Broken need not protect it.
+		}
 		switch {
-		case CheckTopicName(t.name) != nil: // The error is reported. No live topic has such a name, so none needs protection.
 		case t.broken:
 			d.Broken = append(d.Broken, t.name)
 		case t.topic != nil:
@@ -101,8 +105,9 @@ func (l *loader) readTopic(t *declaration, d *Desired) {
 		own = &layer{} // The lists are too long to check. The exhausted budget is reported later.
 	}
 	matches := d.patternsOf(t.name)
+	defaults := matches.overlayOn(l.defaults.Settings)
 
-	topic := overlay(inheritedBy(t.name, matches.overlayOn(l.defaults.Settings)), own)
+	topic := overlay(inheritedBy(t.name, defaults), own)
 	topic.Name = t.name
 	topic.Source = own.Settings.Source
 	t.topic = &topic
@@ -174,11 +179,14 @@ func (l *loader) checkTopicNames(all []*declaration, d *Desired) {
 			continue
 		}
 		byName[t.name] = t
-		key := strings.ReplaceAll(t.name, ".", "_")
-		if first := byMetricName[key]; t.topic != nil && first != nil {
+		if t.absent != nil {
+			continue
+		}
+		metricName := strings.ReplaceAll(t.name, ".", "_")
+		if first := byMetricName[metricName]; first != nil {
 			l.reportCollision(d, first, t)
-		} else if t.topic != nil {
-			byMetricName[key] = t
+		} else {
+			byMetricName[metricName] = t
 		}
 	}
 }
@@ -199,7 +207,8 @@ func (l *loader) reportCollision(d *Desired, first, second *declaration) {
 	l.Set.Add(collision.About(second.name))
 }
 
-// comparisonCost is the cost of checking the lists of a topic against each other.
+// comparisonCost is the cost of checking the lists of a topic against each other. Each config key is compared
+// with ignore_config, each rack with replicas.racks, and each broker with replicas.brokers.
 func comparisonCost(t *Topic) int {
 	bytesOf := func(lists ...[]string) int { return len(strings.Join(slices.Concat(lists...), ",")) }
 	const inherited = 100 // This estimates the bytes of keys and racks that come from defaults.

@@ -31,8 +31,8 @@ func UnusedEdits(base, head *Loaded) (warnings []diag.Diagnostic) {
 			for _, path := range slices.Sorted(maps.Keys(values)) {
 				at := values[path].Range()
 				old := earlier[headerOf(b)] // It is nil for a new block.
-				pathAndText := [2]string{path, string(at.SliceBytes(after))}
-				isEdited := old != nil && !old[pathAndText]
+				current := statedText{path: path, text: string(at.SliceBytes(after))}
+				isEdited := old != nil && !old[current]
 				if !isEdited {
 					continue
 				}
@@ -47,7 +47,7 @@ func UnusedEdits(base, head *Loaded) (warnings []diag.Diagnostic) {
 	return warnings
 }
 
-// onBlockStart is a quick test that avoids parsing files without an on block.
+// onBlockStart is a quick test that avoids parsing files without an "on" block.
 var onBlockStart = regexp.MustCompile(`\bon\b`)
 
 // overriddenEverywhere returns the values of a block that none of its clusters uses, by path. It returns none
@@ -63,21 +63,26 @@ func overriddenEverywhere(b *hclsyntax.Block, d *Desired) map[string]hclsyntax.E
 	}
 	delete(values, "config") // The keys of a computed config map are unknown.
 	maps.DeleteFunc(values, func(path string, _ hclsyntax.Expression) bool {
-		return slices.ContainsFunc(clusters, func(name string) bool { return overrides[name][path] == nil })
+		usesValue := func(cluster string) bool { return overrides[cluster][path] == nil }
+		return slices.ContainsFunc(clusters, usesValue)
 	})
 	return values
 }
 
-// statedTexts maps the header of each block in a file to the block's values, as pairs of path and source text.
-func statedTexts(file string, src []byte) map[string]map[[2]string]bool {
-	texts := map[string]map[[2]string]bool{}
+// statedText is the source text of a value in a block, with the value's path.
+type statedText struct{ path, text string }
+
+// statedTexts maps the header of each block in a file to the set of the block's values.
+func statedTexts(file string, src []byte) map[string]map[statedText]bool {
+	texts := map[string]map[statedText]bool{}
 	for _, b := range blocksOf(file, src) {
 		header := headerOf(b)
 		if texts[header] == nil {
-			texts[header] = map[[2]string]bool{}
+			texts[header] = map[statedText]bool{}
 		}
 		for path, e := range hclfile.StatedValues(b) {
-			texts[header][[2]string{path, string(e.Range().SliceBytes(src))}] = true
+			stated := statedText{path: path, text: string(e.Range().SliceBytes(src))}
+			texts[header][stated] = true
 		}
 	}
 	return texts

@@ -29,17 +29,18 @@ type variable struct {
 	at   hcl.Range
 	// declaredType is cty.DynamicPseudoType if the block has no type.
 	declaredType cty.Type
-	// defaults has the default values of the type's optional attributes.
-	defaults *typeexpr.Defaults
+	// attributeDefaults has the default values of the type's optional attributes.
+	attributeDefaults *typeexpr.Defaults
 	// defaultExpr is the expression of the attribute "default", or nil.
 	defaultExpr hclsyntax.Expression
 	sensitive   bool
 	validations []*block
 	// input is nil unless a value is given from outside of the block.
-	input  *input
+	input *input
+	// failed means that the block has an error.
 	failed bool
-	// The field unset is true if the variable has no value, and the only cluster blocks that use it
-	// are those of other clusters. That is an error only if an expression refers to it.
+	// unset marks a variable without a value that is meant for other clusters (see isForOtherClusters). The missing
+	// value is an error only if an evaluated expression refers to the variable.
 	unset bool
 	// value is unknown if there is an error.
 	value cty.Value
@@ -73,15 +74,19 @@ func (l *loader) readVariables() {
 	for _, name := range slices.Sorted(maps.Keys(l.variables)) {
 		v := l.variables[name]
 		v.input = inputs[name]
+		if v.sensitive {
+			continue // See readSensitiveVariables.
+		}
+		hasValue := v.input != nil || v.defaultExpr != nil
 		switch {
-		case v.sensitive: // See readSensitiveVariables.
-		case v.input == nil && v.defaultExpr == nil && l.isForOtherClusters(v):
+		case !hasValue && l.isForOtherClusters(v):
 			v.unset = true
 		case l.isOutsideOfCommit(v):
-			inCommit := l.evaluateOutsideOfCommit(v)
+			// Blocks other than cluster see only the default, so that they mean the same in every CI job.
 			if v.defaultExpr != nil {
-				values[name] = inCommit
+				values[name] = l.evaluateDefault(v)
 			}
+			l.evaluateForClusterBlock(v)
 		default:
 			l.evaluateVariable(v)
 			values[name] = v.value
@@ -95,8 +100,11 @@ func (l *loader) readVariables() {
 // With Options.Offline they stay unknown. A variable that only other clusters use also stays unknown, because
 // a CI job has only the secrets of its own cluster.
 func (l *loader) readSensitiveVariables() {
+	if l.options.Offline {
+		return
+	}
 	for _, name := range slices.Sorted(maps.Keys(l.variables)) {
-		if v := l.variables[name]; v.sensitive && !l.options.Offline && !l.isForOtherClusters(v) {
+		if v := l.variables[name]; v.sensitive && !l.isForOtherClusters(v) {
 			l.evaluateVariable(v)
 		}
 	}
@@ -113,15 +121,25 @@ func (v *variable) isUsedBy(b *hcl.Block) bool {
 	return hclfile.UsedNames([]*hclsyntax.Block{syntax}, []string{b.Type}).Has("var", v.name)
 }
 
+// evaluateVariable sets v.value to the variable's input, or else to its default.
 func (l *loader) evaluateVariable(v *variable) {
-	if v.defaultExpr != nil {
-		v.value = l.evaluateInput(v, &input{expr: v.defaultExpr, from: "default"})
-	}
-	if v.input != nil {
-		v.value = l.evaluateInput(v, v.input)
-	} else if v.defaultExpr == nil && !v.failed {
+	defaultValue := l.evaluateDefault(v)
+	switch {
+	case v.input != nil:
+		v.value = l.evaluateInput(v, v.input, defaultValue)
+	case v.defaultExpr != nil:
+		v.value = defaultValue
+	case !v.failed:
 		l.add(v.missing())
 	}
+}
+
+// evaluateDefault returns the default of a variable. The result is unknown if the default is missing or invalid.
+func (l *loader) evaluateDefault(v *variable) cty.Value {
+	if v.defaultExpr == nil {
+		return cty.DynamicVal
+	}
+	return l.evaluateInput(v, &input{expr: v.defaultExpr, from: "default"}, cty.DynamicVal)
 }
 
 // missing is the error for a variable without a value.
@@ -132,19 +150,18 @@ func (v *variable) missing() diag.Diagnostic {
 }
 
 // isOutsideOfCommit reports whether a commit is being loaded, and the variable's value is not in that commit.
-// That is the case if the value is given from outside, or if the variable has no default.
+// That is the case if the value is given from outside, or if the variable has no default. Sensitive variables do
+// not count, because only the cluster block can use them anyway.
 func (l *loader) isOutsideOfCommit(v *variable) bool {
-	return l.options.Commit != nil && !v.sensitive && (v.input != nil || v.defaultExpr == nil)
+	usesDefault := v.input == nil && v.defaultExpr != nil
+	return l.options.Commit != nil && !v.sensitive && !usesDefault
 }
 
-// evaluateOutsideOfCommit handles a variable whose value is not in the commit. It sets v.value,
-// which only the cluster block sees. It returns the variable's default. Other blocks can see only
-// that default, so that they mean the same in every CI job.
-func (l *loader) evaluateOutsideOfCommit(v *variable) (inCommit cty.Value) {
-	if v.defaultExpr != nil {
-		inCommit = l.evaluateInput(v, &input{expr: v.defaultExpr, from: "default"})
-	}
-	defer l.budget.SetAside()()
+// evaluateForClusterBlock sets v.value for a variable whose value is not in the commit. Only the cluster block
+// sees such a value, so it is an error to give a value that no cluster block uses.
+func (l *loader) evaluateForClusterBlock(v *variable) {
+	restoreBudget := l.budget.SetAside()
+	defer restoreBudget()
 	isUsed := slices.ContainsFunc(l.blocks["cluster"], v.isUsedBy)
 	canStayUnknown := v.input == nil && l.options.Offline // Nothing connects, so a missing value is no error.
 	switch {
@@ -153,7 +170,6 @@ func (l *loader) evaluateOutsideOfCommit(v *variable) (inCommit cty.Value) {
 	case isUsed && !canStayUnknown:
 		l.evaluateVariable(v)
 	}
-	return inCommit
 }
 
 // outsideOfCommit returns the error for the use of a variable whose value is not in the commit.
@@ -176,11 +192,12 @@ func (l *loader) checkInCommit(v *variable, at hcl.Range) bool {
 		return true
 	}
 	d := outsideOfCommit(v, at)
-	if l.team != nil && v.defaultExpr != nil {
+	fallsBackToDefault := l.team != nil && v.defaultExpr != nil
+	if fallsBackToDefault {
 		d.Severity = diag.SeverityWarning
 	}
 	l.Set.Add(d) // Unlike l.add, this sets no address, so an error stops the whole folder.
-	return d.Severity == diag.SeverityWarning
+	return fallsBackToDefault
 }
 
 // publicVariables returns the object var as the cluster block sees it, without the sensitive variables.
@@ -231,7 +248,7 @@ func (l *loader) readVariable(syntax *hcl.Block) *variable {
 		}
 		if !diags.HasErrors() {
 			v.declaredType = wanted
-			v.defaults = defaults
+			v.attributeDefaults = defaults
 		}
 	}
 	v.validations = b.innerBlocks("validation")
@@ -306,9 +323,10 @@ func (l *loader) reportUndeclared(severity diag.Severity, name string, at hcl.Ra
 	}
 }
 
-// evaluateInput returns a value for a variable, or reports what is wrong with it
-// and returns an unknown one.
-func (l *loader) evaluateInput(v *variable, in *input) cty.Value {
+// evaluateInput returns the value that an input gives to a variable. After reporting an error, it returns an
+// unknown value. defaultValue can be unknown, and only helps to choose the type of a text: see textType.
+func (l *loader) evaluateInput(v *variable, in *input, defaultValue cty.Value) cty.Value {
+	textType := v.textType(defaultValue)
 	at := v.at
 	wanted := v.declaredType
 	var value cty.Value
@@ -317,8 +335,8 @@ func (l *loader) evaluateInput(v *variable, in *input) cty.Value {
 	case in.expr != nil:
 		at = in.expr.Range()
 		value, err = constantValue(in.expr)
-	case v.textType().IsPrimitiveType(): // The text is taken literally, so -var env=prod needs no quotes.
-		wanted = v.textType()
+	case textType.IsPrimitiveType(): // The text is taken literally, so -var env=prod needs no quotes.
+		wanted = textType
 		value = cty.StringVal(in.text)
 		err = budget.CheckText(in.text)
 	default:
@@ -345,20 +363,20 @@ func (l *loader) evaluateInput(v *variable, in *input) cty.Value {
 
 // withAttributeDefaults fills in the optional attributes that a value lacks.
 func (v *variable) withAttributeDefaults(value cty.Value) cty.Value {
-	if v.defaults == nil || value.IsNull() {
+	if v.attributeDefaults == nil || value.IsNull() {
 		return value
 	}
-	return v.defaults.Apply(value)
+	return v.attributeDefaults.Apply(value)
 }
 
 // textType returns the type that a value from -var or the environment is converted to. It is the declared
 // type, or else the type of the default, or else string.
-func (v *variable) textType() cty.Type {
+func (v *variable) textType(defaultValue cty.Value) cty.Type {
 	if v.declaredType != cty.DynamicPseudoType {
 		return v.declaredType
 	}
-	if v.value.IsKnown() && !v.value.IsNull() {
-		return v.value.Type()
+	if defaultValue.IsKnown() && !defaultValue.IsNull() {
+		return defaultValue.Type()
 	}
 	return cty.String
 }

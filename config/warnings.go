@@ -3,6 +3,8 @@ package config
 import (
 	"slices"
 
+	"github.com/hashicorp/hcl/v2"
+
 	"ballast/config/diag"
 	"ballast/internal/phrase"
 	"ballast/internal/wildcard"
@@ -32,18 +34,8 @@ func (l *loader) readIgnoredWarnings() IgnoredWarnings {
 		code := syntax.Labels[0]
 		var topics []string
 		read(b, "topics", &topics, asTopicGlobs)
-		switch {
-		case l.options.EarlierThan != nil: // An old commit can use the codes of an older ballast, and cannot be edited.
-		case !slices.Contains(diag.WarningCodes(), code):
-			b.fail("unknown_warning", "Unknown warning "+phrase.Quote(code),
-				"docs/reference/warnings.md lists the codes."+phrase.DidYouMean(code, diag.WarningCodes()), syntax.LabelRanges[0])
-		case diag.Lookup(code).Off == diag.Never:
-			b.fail("invalid_block", "Warning "+phrase.Quote(code)+" cannot be turned off",
-				"ballast always warns about lost records, failures, failed reads and incomplete plans. Remove the block.",
-				syntax.LabelRanges[0])
-		case b.isSet("topics") && diag.Lookup(code).Off != diag.ByTopic:
-			b.fail("invalid_block", "Warning "+phrase.Quote(code)+" is not about one topic",
-				"To turn it off everywhere, remove topics.", syntax.LabelRanges[0])
+		if l.options.EarlierThan == nil { // An old commit can use the codes of an older ballast, and cannot be edited.
+			checkIgnoredCode(b, code, syntax.LabelRanges[0])
 		}
 		matchesNothing := b.isSet("topics") && len(topics) == 0
 		if !*b.failed && !matchesNothing {
@@ -51,4 +43,19 @@ func (l *loader) readIgnoredWarnings() IgnoredWarnings {
 		}
 	}
 	return ignored
+}
+
+// checkIgnoredCode reports an ignore_warning block whose warning is unknown, or cannot be turned off as it asks.
+func checkIgnoredCode(b *block, code string, at hcl.Range) {
+	switch {
+	case !slices.Contains(diag.WarningCodes(), code):
+		b.fail("unknown_warning", "Unknown warning "+phrase.Quote(code),
+			"docs/reference/warnings.md lists the codes."+phrase.DidYouMean(code, diag.WarningCodes()), at)
+	case diag.Lookup(code).Off == diag.Never:
+		b.fail("invalid_block", "Warning "+phrase.Quote(code)+" cannot be turned off",
+			"ballast always warns about lost records, failures, failed reads and incomplete plans. Remove the block.", at)
+	case b.isSet("topics") && diag.Lookup(code).Off != diag.ByTopic:
+		b.fail("invalid_block", "Warning "+phrase.Quote(code)+" is not about one topic",
+			"To turn it off everywhere, remove topics.", at)
+	}
 }

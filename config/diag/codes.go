@@ -10,11 +10,12 @@ type Code struct {
 	// Name is stable, so that programs and policies can rely on it.
 	Name string
 	Kind Kind
-	Off  Switch
+	// Off says whether and how users can turn the finding off.
+	Off Switch
 	// Needs are the facts that ballast must read to detect the finding and to describe it fully.
 	Needs Facts
-	// Plural completes the sentence "3 more topics …", and must be true for each of those topics. It lets Group join
-	// findings whose numbers differ. It is "" if the numbers matter, because they show how bad the problem is.
+	// Plural completes the sentence "3 more topics …", as in "will span fewer racks". With it, Group can join findings
+	// whose texts have different numbers. Leave it "" if the reader needs each topic's numbers to judge the problem.
 	Plural string
 }
 

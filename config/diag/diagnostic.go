@@ -72,8 +72,8 @@ type Diagnostic struct {
 	// SharedBy names the topics whose changes together cause a warning. Topic is then "".
 	SharedBy []string `json:"-"`
 
-	// Clusters has the labels of the clusters that the diagnostic applies to. It is set only if
-	// several clusters were checked, and it does not apply to all of them.
+	// Clusters has the labels of the clusters that the diagnostic applies to. It is empty if the
+	// diagnostic applies to every cluster that was checked.
 	Clusters []string `json:"-"`
 
 	// At is the part of the line to mark, if that is known.
@@ -108,7 +108,8 @@ func (d Diagnostic) MarshalJSON() ([]byte, error) {
 func (d *Diagnostic) UnmarshalJSON(text []byte) error {
 	err := json.Unmarshal(text, (*diagnosticFields)(d))
 	if len(d.Remedies) > 0 {
-		d.Detail = strings.TrimSuffix(strings.TrimSuffix(d.Detail, Text("", d.Remedies)), "\n")
+		withoutRemedies := strings.TrimSuffix(d.Detail, Text("", d.Remedies))
+		d.Detail = strings.TrimSuffix(withoutRemedies, "\n")
 	}
 	return err
 }

@@ -45,8 +45,8 @@ func FailAt(at Source, code, summary, detail string, args ...any) error {
 	}}
 }
 
-// Interrupted returns the error for a command that was stopped by a signal before it applied anything. Its lock
-// may have created the journal's topic.
+// Interrupted returns the error for a command that was stopped by a signal before it applied anything. The text does
+// not say that nothing changed, because taking the lock may have created the journal's topic.
 func Interrupted() error { return Fail("Interrupted", "Nothing was applied.") }
 
 // WithCode returns err as a Failure. It sets the code, unless err already has one. It returns nil if err is

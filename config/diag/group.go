@@ -25,9 +25,13 @@ type Similar struct {
 	Plural string
 }
 
-// Group joins diagnostics that differ only in the name of their topic. It also joins three kinds whose texts
-// differ: warnings whose Code has a Plural, client warnings that one source line causes, and more than
-// maxDifferentErrors errors with the same code. Groups are in the order of their first members.
+// Group joins diagnostics that differ only in the name of their topic. It also joins these, although their
+// texts differ:
+//   - warnings whose Code has a Plural,
+//   - warnings of the kind Clients that come from the same source line, and can be turned off,
+//   - errors with the same code, if they have more than maxDifferentErrors different texts.
+//
+// Groups are in the order of their first members.
 func Group(all []Diagnostic) (groups []Similar) {
 	keyOf := groupKeys(all)
 	for _, alike := range lists.GroupBy(all, keyOf) {
@@ -120,13 +124,18 @@ func looseKey(d Diagnostic) groupKey {
 		return key
 	}
 	code := Lookup(d.Code)
+	isIgnorableClientWarning := code.Kind == Clients && code.Off != Never
 	switch {
 	case d.Severity == SeverityError:
-		key.summary, key.detail, key.plural = "", "", "have errors of this kind"
+		key.summary, key.detail = "", ""
+		key.plural = "have errors of this kind"
 	case code.Plural != "":
-		key.summary, key.detail, key.plural = "", "", code.Plural
-	case code.Kind == Clients && code.Off != Never && d.File != "":
-		key.detail, key.plural, key.line = "", "will be affected in the same way", Source{File: d.File, Line: d.Line}
+		key.summary, key.detail = "", ""
+		key.plural = code.Plural
+	case isIgnorableClientWarning && d.File != "":
+		key.detail = ""
+		key.plural = "will be affected in the same way"
+		key.line = Source{File: d.File, Line: d.Line}
 	}
 	return key
 }

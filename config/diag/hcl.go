@@ -4,9 +4,9 @@ import (
 	"cmp"
 	"strings"
 
-	"ballast/internal/phrase"
-
 	"github.com/hashicorp/hcl/v2"
+
+	"ballast/internal/phrase"
 )
 
 // HCLCodes maps the summaries of the hcl library's errors to ballast's codes.
@@ -31,31 +31,31 @@ func FromHCL(diags hcl.Diagnostics, defaultCode string) []Diagnostic {
 	for _, d := range diags {
 		code := cmp.Or(HCLCodes[d.Summary], defaultCode)
 		severity := SeverityError
-		at := hcl.Range{}
 		if d.Severity == hcl.DiagWarning {
 			severity = SeverityWarning
 		}
+		at := hcl.Range{}
 		if d.Subject != nil && d.Subject.Filename != "" {
 			at = *d.Subject
 		} else if d.Context != nil {
 			at = *d.Context
 		}
 		detail := strings.ReplaceAll(withoutStackTrace(d.Detail), at.Filename, phrase.OneLine(at.Filename))
-		n := New(severity, code, d.Summary, detail, at)
+		converted := New(severity, code, d.Summary, detail, at)
 		// The hcl library says "argument", but ballast's manual says "attribute".
 		if strings.HasSuffix(code, "_attribute") || strings.HasSuffix(code, "_block") {
-			n.Summary = strings.ReplaceAll(n.Summary, "argument", "attribute")
-			n.Detail = strings.ReplaceAll(n.Detail, "argument", "attribute")
+			converted.Summary = strings.ReplaceAll(converted.Summary, "argument", "attribute")
+			converted.Detail = strings.ReplaceAll(converted.Detail, "argument", "attribute")
 		}
 		if d.Expression != nil && d.EvalContext != nil {
-			n = n.Evaluating(d.Expression, d.EvalContext)
+			converted = converted.Evaluating(d.Expression, d.EvalContext)
 		}
-		out = append(out, n)
+		out = append(out, converted)
 	}
 	return out
 }
 
-// withoutStackTrace shortens the error of a language function that panicked, as log does for a
+// withoutStackTrace shortens the error of a language function that panicked, as log() does for a
 // negative number. It has to search the message, because HCL's try() keeps only the text of the
 // errors in its arguments.
 func withoutStackTrace(detail string) string {

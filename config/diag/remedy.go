@@ -10,8 +10,8 @@ import (
 )
 
 // Remedy is advice that can be followed literally: lines for a file, a command, or both. Other advice, such as
-// "start broker 3", is plain text. A remedy stays a value until a view shows it, so that workflow.Invocation.Complete
-// can fit it to the situation.
+// "start broker 3", is plain text. Only a view turns a remedy into text. Before that, workflow.Invocation.Complete
+// adapts the remedy to the situation, for example by adding flags to its command.
 //
 // Each Remedy in the code that changes something needs a case in cmd/ballast/remedy_cases_test.go, which provokes the
 // problem, follows the printed remedy, and checks that the problem is gone. The tests fail without one.

@@ -19,8 +19,8 @@ import (
 type File struct {
 	Name string
 	Src  []byte
-	// lines has the byte offset at which each line starts.
-	lines []int
+	// lineStarts has the byte offset at which each line starts.
+	lineStarts []int
 	// Body is nil if the file has syntax errors, and after DropBody.
 	Body  *hclsyntax.Body
 	Diags []diag.Diagnostic
@@ -31,10 +31,10 @@ type File struct {
 // Parse parses the text of a file. Errors are in the result's Diags, without details that could reveal a
 // secret.
 func Parse(name string, src []byte) *File {
-	f := &File{Name: name, Src: src, lines: []int{0}}
+	f := &File{Name: name, Src: src, lineStarts: []int{0}}
 	for i, c := range src {
 		if c == '\n' {
-			f.lines = append(f.lines, i+1)
+			f.lineStarts = append(f.lineStarts, i+1)
 		}
 	}
 	if d := CheckLimits(name, src); d != nil {
@@ -58,27 +58,28 @@ func Parse(name string, src []byte) *File {
 }
 
 var (
-	unquotedLabel = regexp.MustCompile(`^\s*(\w+)\s+'?([\w.:/*-]+)'?\s*\{`)
-	identifier    = regexp.MustCompile(`^\s*\w+\s+[A-Za-z_][\w-]*\s*\{`)
-	mapAsBlock    = regexp.MustCompile(`\b(config|per_rack|pin)\s*\{`)
+	unquotedLabel   = regexp.MustCompile(`^\s*(\w+)\s+'?([\w.:/*-]+)'?\s*\{`)
+	identifierLabel = regexp.MustCompile(`^\s*\w+\s+[A-Za-z_][\w-]*\s*\{`)
+	mapAsBlock      = regexp.MustCompile(`\b(config|per_rack|pin)\s*\{`)
 )
 
 // correction returns the right form of a common mistake that causes a syntax error in a line, or "".
 func (f *File) correction(line int) string {
-	if line < 1 || line > len(f.lines) {
+	if line < 1 || line > len(f.lineStarts) {
 		return ""
 	}
-	// HCL accepts an identifier as a label, so that is not the mistake.
+	// HCL accepts a label without quotes if it is an identifier: topic orders { is valid, but topic a.b { is not.
 	m := unquotedLabel.FindSubmatch(f.line(line))
-	lacksQuotes := m != nil && !identifier.Match(m[0])
+	lacksQuotes := m != nil && !identifierLabel.Match(m[0])
 	if lacksQuotes && f.isPrintable(line) {
 		return fmt.Sprintf("Put the label in double quotes: %s %q {", m[1], m[2])
 	}
 	// The parser reports a missing equals sign only when it reaches a key of the map, so search a few lines back.
-	const farthestKey = 5
-	for at := line; at > max(0, line-farthestKey); at-- {
+	const searchedLines = 5
+	firstSearched := max(1, line-searchedLines+1)
+	for at := line; at >= firstSearched; at-- {
 		if at < line && bytes.ContainsRune(f.line(at), '}') {
-			break
+			break // A map that begins further up has ended before the error.
 		}
 		if m := mapAsBlock.FindSubmatch(f.line(at)); m != nil {
 			return fmt.Sprintf("Line %d needs an equals sign, since %s is a map: %[2]s = {", at, m[1])
@@ -98,22 +99,26 @@ func Start(name string) hcl.Range {
 
 // line returns a line of the source without its line break. Lines count from 1.
 func (f *File) line(number int) []byte {
-	end := len(f.Src)
-	if number < len(f.lines) {
-		end = f.lines[number]
+	start, end := f.lineStarts[number-1], len(f.Src)
+	if number < len(f.lineStarts) {
+		end = f.lineStarts[number]
 	}
-	return bytes.TrimRight(f.Src[f.lines[number-1]:end], "\r\n")
+	return bytes.TrimRight(f.Src[start:end], "\r\n")
 }
 
 // blockAt returns the top-level block around a line, or nil.
 func (f *File) blockAt(line int) *hclsyntax.Block {
 	blocks := f.Body.Blocks
-	i := sort.Search(len(blocks), func(i int) bool { return blocks[i].TypeRange.Start.Line > line }) - 1
+	firstAfterLine := sort.Search(len(blocks), func(i int) bool { return blocks[i].TypeRange.Start.Line > line })
+	i := firstAfterLine - 1
 	if i < 0 || line > blocks[i].CloseBraceRange.End.Line {
 		return nil
 	}
 	return blocks[i]
 }
+
+// maxShownLabel is the length at which a message cuts off a block's label or a topic's name.
+const maxShownLabel = 60
 
 // describeBlockAt names the block around a line for a message, for instance `, in topic "orders"`. It returns
 // "" if there is no known block.
@@ -127,7 +132,7 @@ func (f *File) describeBlockAt(line int) string {
 	}
 	words := []string{", in", b.Type}
 	for _, label := range b.Labels {
-		words = append(words, phrase.QuoteShort(label, 60))
+		words = append(words, phrase.QuoteShort(label, maxShownLabel))
 	}
 	return phrase.Safe(strings.Join(words, " "))
 }

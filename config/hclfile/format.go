@@ -19,7 +19,8 @@ func Format(name string, src []byte) ([]byte, []diag.Diagnostic) {
 	out := normalizeLines(hclwrite.Format(normalizeLines(src)))
 	// Aligning a line can move the comment of the line above it, so formatting is repeated until nothing
 	// changes.
-	for range 4 {
+	const maxRepeats = 4
+	for range maxRepeats {
 		again := normalizeLines(hclwrite.Format(out))
 		if bytes.Equal(again, out) {
 			return out, nil

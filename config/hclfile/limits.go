@@ -67,10 +67,10 @@ func CheckLimits(name string, src []byte) *diag.Diagnostic {
 // nesting estimates from tokens how deeply the parser will recurse. Each open bracket is one level. So is each
 // operator since the last comma or line break inside that bracket.
 type nesting struct {
-	// The field top is the innermost bracket that is not closed yet. The field open has the
-	// brackets around it.
-	open  []bracket
-	top   bracket
+	// innermost is the last bracket that is not closed yet.
+	innermost bracket
+	// outer has the brackets around the innermost one.
+	outer []bracket
 	depth int
 }
 
@@ -83,7 +83,7 @@ type bracket struct {
 func (n *nesting) add(t hclsyntax.TokenType) {
 	switch t {
 	case hclsyntax.TokenOBrack, hclsyntax.TokenOParen, hclsyntax.TokenTemplateControl:
-		n.top.operators++ // An index or a call also nests the expression before it.
+		n.innermost.operators++ // An index or a call also nests the expression before it.
 		n.depth++
 		n.push(bracket{ignoresNewlines: true})
 	case hclsyntax.TokenTemplateInterp:
@@ -92,27 +92,27 @@ func (n *nesting) add(t hclsyntax.TokenType) {
 		n.push(bracket{})
 	case hclsyntax.TokenCBrace, hclsyntax.TokenCBrack, hclsyntax.TokenCParen,
 		hclsyntax.TokenCQuote, hclsyntax.TokenCHeredoc, hclsyntax.TokenTemplateSeqEnd:
-		if last := len(n.open) - 1; last >= 0 {
-			n.depth -= n.top.operators + 1
-			n.top = n.open[last]
-			n.open = n.open[:last]
+		if last := len(n.outer) - 1; last >= 0 {
+			n.depth -= n.innermost.operators + 1
+			n.innermost = n.outer[last]
+			n.outer = n.outer[:last]
 		}
 	case hclsyntax.TokenComma, hclsyntax.TokenNewline:
-		if t == hclsyntax.TokenComma || !n.top.ignoresNewlines {
-			n.depth -= n.top.operators
-			n.top.operators = 0
+		if t == hclsyntax.TokenComma || !n.innermost.ignoresNewlines {
+			n.depth -= n.innermost.operators
+			n.innermost.operators = 0
 		}
 	case hclsyntax.TokenIdent, hclsyntax.TokenNumberLit, hclsyntax.TokenQuotedLit, hclsyntax.TokenStringLit,
 		hclsyntax.TokenComment, hclsyntax.TokenEqual, hclsyntax.TokenEOF:
 		// These tokens nest nothing. Any other counts as an operator.
 	default:
-		n.top.operators++
+		n.innermost.operators++
 		n.depth++
 	}
 }
 
 func (n *nesting) push(b bracket) {
-	n.open = append(n.open, n.top)
-	n.top = b
+	n.outer = append(n.outer, n.innermost)
+	n.innermost = b
 	n.depth++
 }

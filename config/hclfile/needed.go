@@ -40,9 +40,8 @@ func UsedNames(blocks []*hclsyntax.Block, kinds []string) NameSet {
 		}
 		return nil
 	}
-	// Repeat until a pass over all blocks finds no new name.
-	for known := -1; known < len(used); {
-		known = len(used)
+	for foundMore := true; foundMore; {
+		countBefore := len(used)
 		for _, b := range blocks {
 			isUsedVariable := b.Type == "variable" && len(b.Labels) == 1 && used.Has("var", b.Labels[0])
 			if slices.Contains(kinds, b.Type) || isUsedVariable {
@@ -54,14 +53,15 @@ func UsedNames(blocks []*hclsyntax.Block, kinds []string) NameSet {
 				}
 			}
 		}
+		foundMore = len(used) > countBefore
 	}
 	return used
 }
 
 var (
 	blockHeader = regexp.MustCompile(`(?m)^[ \t]*([a-z_]+)[ \t]*["{]`)
-	// blockLimit matches the first and the last line of a top-level block in a formatted file.
-	blockLimit = regexp.MustCompile(`(?m)^(?:[a-z_]+[ \t]*["{]|\}.*\n)`)
+	// blockBoundary matches the first and the last line of a top-level block in a formatted file.
+	blockBoundary = regexp.MustCompile(`(?m)^(?:[a-z_]+[ \t]*["{]|\}.*\n)`)
 )
 
 // RecoverBlocks parses a file with syntax errors block by block, and sets Body to the blocks that
@@ -77,7 +77,7 @@ func (f *File) RecoverBlocks(kinds []string) {
 	}
 	body := &hclsyntax.Body{}
 	start := hcl.InitialPos
-	for _, end := range f.blockLimits() {
+	for _, end := range f.blockBoundaries() {
 		text := f.Src[start.Byte:end]
 		if blocks, ok := parseBlocks(f.Name, text, start); ok {
 			body.Blocks = append(body.Blocks, blocks...)
@@ -90,12 +90,12 @@ func (f *File) RecoverBlocks(kinds []string) {
 	f.Diags = nil
 }
 
-// blockLimits returns the byte offsets at which top-level blocks seem to begin or end, followed by the length
+// blockBoundaries returns the byte offsets at which top-level blocks seem to begin or end, followed by the length
 // of the file. It ignores matches inside /* */ comments.
-func (f *File) blockLimits() (offsets []int) {
+func (f *File) blockBoundaries() (offsets []int) {
 	tokens, _ := hclsyntax.LexConfig(f.Src, f.Name, hcl.InitialPos) // The file is known to have errors.
 	comments := slices.DeleteFunc(tokens, func(t hclsyntax.Token) bool { return !bytes.HasPrefix(t.Bytes, []byte("/*")) })
-	for _, m := range blockLimit.FindAllIndex(f.Src, -1) {
+	for _, m := range blockBoundary.FindAllIndex(f.Src, -1) {
 		start, end := m[0], m[1]
 		if slices.ContainsFunc(comments, func(t hclsyntax.Token) bool { return t.Range.ContainsOffset(start) }) {
 			continue

@@ -10,7 +10,7 @@ import (
 // This file finds out which line of a topic or defaults block gives a value. It evaluates nothing, so it is
 // safe for untrusted files. It needs a syntax tree straight from Parse.
 
-// StatedValues returns the expressions that a block states outside of its on blocks. The keys are paths such as
+// StatedValues returns the expressions that a block states outside of its "on" blocks. The keys are paths such as
 // "partitions", "config.retention.ms" and "replicas.racks". Configs whose keys are not literals have the path "config".
 func StatedValues(b *hclsyntax.Block) map[string]hclsyntax.Expression {
 	values := map[string]hclsyntax.Expression{}
@@ -42,7 +42,7 @@ func StatedValues(b *hclsyntax.Block) map[string]hclsyntax.Expression {
 	return values
 }
 
-// Overrides returns the StatedValues of a block's on blocks, by cluster.
+// Overrides returns the StatedValues of each inner block on "CLUSTER" { … }, by cluster.
 func Overrides(b *hclsyntax.Block) map[string]map[string]hclsyntax.Expression {
 	overrides := map[string]map[string]hclsyntax.Expression{}
 	for _, inner := range b.Body.Blocks {

@@ -98,7 +98,8 @@ func CheckFile(dir Dir, name string) error {
 // teamFolderOf returns "teams/NAME/" for a file in such a folder, and "" for others.
 func teamFolderOf(file string) string {
 	rest, inTeams := strings.CutPrefix(file, TeamsFolder)
-	if team, _, inFolder := strings.Cut(rest, "/"); inTeams && inFolder {
+	team, _, inFolder := strings.Cut(rest, "/")
+	if inTeams && inFolder {
 		return TeamsFolder + team + "/"
 	}
 	return ""
@@ -129,7 +130,9 @@ func resolve(dir Dir, folder, name string) (file string, size int64, err error) 
 		if err != nil {
 			return "", 0, pathError(name, err)
 		}
-		file = path.Join(path.Dir(head), filepath.ToSlash(target), strings.TrimPrefix(file, head))
+		// If a/link points to b, then a/link/c.hcl becomes a/b/c.hcl.
+		tail := strings.TrimPrefix(file, head)
+		file = path.Join(path.Dir(head), filepath.ToSlash(target), tail)
 		if filepath.IsAbs(target) || !isVisibleWithin(folder, file) {
 			return "", 0, fmt.Errorf("%s is a symlink that ballast does not follow. "+
 				"A symlink must be relative and must point to a non-hidden file inside its folder. "+

@@ -49,8 +49,9 @@ func printDiagnostic(out io.Writer, d diag.Diagnostic, f *File, o PrintOptions) 
 	case d.File != "" && d.Line > 0:
 		context := f.describeBlockAt(d.Line)
 		// The block's label is not the topic's name if the block has for_each or is a defaults block.
-		if d.Topic != "" && !strings.Contains(context, phrase.QuoteShort(d.Topic, 60)) {
-			context += ", for topic " + phrase.QuoteShort(d.Topic, 60)
+		quotedTopic := phrase.QuoteShort(d.Topic, maxShownLabel)
+		if d.Topic != "" && !strings.Contains(context, quotedTopic) {
+			context += ", for topic " + quotedTopic
 		}
 		fmt.Fprintf(out, "\n  on %s line %d%s", phrase.OneLine(d.File), d.Line, context)
 		if f.isPrintable(d.Line) {
@@ -68,10 +69,11 @@ func printDiagnostic(out io.Writer, d diag.Diagnostic, f *File, o PrintOptions) 
 		fmt.Fprintln(out)
 	}
 	if d.Detail != "" {
-		fmt.Fprintln(out, indent(phrase.Safe(d.Detail), o.Width))
+		fmt.Fprintln(out, wrapAndIndent(phrase.Safe(d.Detail), o.Width))
 	}
 	for _, r := range d.Remedies {
-		fmt.Fprintln(out, indent(strings.Join(r.Lines(max(o.Width-2, 0)), "\n"), 0))
+		lines := r.Lines(max(o.Width-len(indentation), 0))
+		fmt.Fprintln(out, indent(strings.Join(lines, "\n")))
 	}
 	fmt.Fprintln(out)
 }
@@ -102,7 +104,7 @@ func printHeadline(out io.Writer, d diag.Diagnostic, o PrintOptions) {
 	if len(d.Clusters) > 0 {
 		summary += " (" + phrase.NounAndList("cluster", "%q", d.Clusters) + ")"
 	}
-	if d.Severity == diag.SeverityWarning && diag.Lookup(d.Code).Kind != 0 {
+	if d.Severity == diag.SeverityWarning && d.IsFinding() {
 		summary += " [" + strings.Join(d.Codes(), ", ") + "]"
 	}
 	summary = phrase.Safe(summary)
@@ -120,18 +122,20 @@ func printSource(out io.Writer, d diag.Diagnostic, f *File, o PrintOptions) {
 	to := 0
 	hasMark := d.At.End.Byte > 0
 	if hasMark {
-		start := f.lines[d.Line-1]
-		from = min(max(d.At.Start.Byte-start, 0), len(text))
-		to = min(max(d.At.End.Byte-start, 0), len(text))
+		lineStart := f.lineStarts[d.Line-1]
+		clampToLine := func(offset int) int { return min(max(offset, 0), len(text)) }
+		from = clampToLine(d.At.Start.Byte - lineStart)
+		to = clampToLine(d.At.End.Byte - lineStart)
 	}
 	show := func(part []byte) string { return phrase.Safe(strings.ReplaceAll(string(part), "\t", "  ")) }
 	before := show(text[:from])
 	marked := show(text[from:to])
 	after := show(text[to:])
 	columns := o.Width - len("  12345: ")
-	if o.Width == 0 || columns < 20 {
-		columns = 200
+	if o.Width == 0 || columns < minColumns {
+		columns = fallbackColumns
 	}
+	// The text before the mark gets at most half of the columns, so that the mark is always visible.
 	if width := runewidth.StringWidth(before); width > columns/2 {
 		before = runewidth.TruncateLeft(before, width-columns/2, "…")
 	}
@@ -156,8 +160,8 @@ func printValues(out io.Writer, d diag.Diagnostic, f *File) {
 	for _, t := range d.Expression.Variables() {
 		v, diags := t.TraverseAbs(d.Ctx)
 		// The objects var and local are never shown as a whole, because they can include a password.
-		isAll := len(t) == 1 && (t.RootName() == "var" || t.RootName() == "local")
-		if diags.HasErrors() || !v.IsWhollyKnown() || isAll {
+		isWholeObject := len(t) == 1 && (t.RootName() == "var" || t.RootName() == "local")
+		if diags.HasErrors() || !v.IsWhollyKnown() || isWholeObject {
 			continue
 		}
 		value := strings.Join(strings.Fields(ValueText(v)), " ")
@@ -169,10 +173,21 @@ func printValues(out io.Writer, d diag.Diagnostic, f *File) {
 	}
 }
 
-// indent wraps a text and puts two spaces before each line.
-func indent(text string, width int) string {
-	if width > 20 {
-		text = strings.Join(phrase.Wrap(text, width-2), "\n")
+const (
+	indentation = "  "
+	// minColumns is the narrowest space that text is fitted into.
+	minColumns = 20
+	// fallbackColumns limits a source line if PrintOptions.Width is 0 or too narrow.
+	fallbackColumns = 200
+)
+
+func wrapAndIndent(text string, width int) string {
+	if width > minColumns {
+		text = strings.Join(phrase.Wrap(text, width-len(indentation)), "\n")
 	}
-	return "  " + strings.ReplaceAll(text, "\n", "\n  ")
+	return indent(text)
+}
+
+func indent(text string) string {
+	return indentation + strings.ReplaceAll(text, "\n", "\n"+indentation)
 }

@@ -21,7 +21,7 @@ var setsPassword = regexp.MustCompile(`(?i)password"?\s*=[^=]`)
 
 // isPrintable reports whether the source line can be printed.
 func (f *File) isPrintable(line int) bool {
-	if f == nil || line < 1 || line > len(f.lines) || setsPassword.Match(f.line(line)) {
+	if f == nil || line < 1 || line > len(f.lineStarts) || setsPassword.Match(f.line(line)) {
 		return false
 	}
 	if f.Body == nil {

@@ -10,15 +10,14 @@ import (
 // each piece of text declares. Versions of a file have most blocks in common, so the blocks of other topics
 // are parsed only once. The zero value is ready for use.
 type TopicIndex struct {
-	// topics maps each piece of text that parses to the one topic that it declares. The value is "" if the
-	// text declares anything else.
+	// topics maps the text of a valid topic block to the topic's name. It maps any other valid HCL to "".
 	topics map[string]string
 }
 
 // blockStart matches the lines that can begin a top-level block in a formatted file.
 var blockStart = regexp.MustCompile(`\n[a-z_]+ ["{]`)
 
-// Filter returns the text of a file without the topic blocks that the function keep rejects. It
+// Filter returns the text of a file without the topic blocks for which keep returns false. It
 // keeps every block that has a "name" attribute, because only evaluation shows which topic such a
 // block declares.
 func (x *TopicIndex) Filter(src []byte, keep func(topic string) bool) (filtered []byte) {

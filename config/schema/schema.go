@@ -90,13 +90,13 @@ var Language = withCommonAttributes(append([]BlockSchema{
 	{
 		Name:     "defaults",
 		Optional: append([]string{"topics", "undeclared"}, sharedAttributes...),
-		Blocks:   withOn(sharedAttributes, sharedBlocks),
+		Blocks:   withOnBlock(sharedAttributes, sharedBlocks),
 	},
 	{
 		Name:     "topic",
 		Labels:   []string{"name"},
 		Optional: topicAttributes,
-		Blocks:   withOn(topicAttributes, sharedBlocks),
+		Blocks:   withOnBlock(topicAttributes, sharedBlocks),
 		Named:    true,
 	},
 	{
@@ -176,9 +176,9 @@ var (
 
 var topicAttributes = append([]string{"allow_data_loss"}, sharedAttributes...)
 
-// withOn returns the inner blocks of a topic or defaults block, followed by its on block. The on block can
+// withOnBlock returns the inner blocks of a topic or defaults block, followed by its "on" block. That block can
 // override the same attributes and inner blocks for one cluster.
-func withOn(attributes []string, blocks []BlockSchema) []BlockSchema {
+func withOnBlock(attributes []string, blocks []BlockSchema) []BlockSchema {
 	on := BlockSchema{Name: "on", Labels: []string{"cluster"}, Optional: attributes, Blocks: blocks}
 	return append(slices.Clone(blocks), on)
 }

@@ -13,10 +13,10 @@ type Kind struct {
 	// Globs match the usual names of such topics.
 	Globs []string
 
-	// MorePartitions and LostRecords each say in a sentence what breaks: the first if the topic gets more
-	// partitions, and the second if it is deleted or loses records. They are "" if nothing is known to break.
+	// MorePartitions says in a sentence what breaks if the topic gets more partitions. It is "" if nothing is known to.
 	MorePartitions string
-	LostRecords    string
+	// LostRecords is like MorePartitions, for a topic that is deleted or loses records.
+	LostRecords string
 
 	// SinglePartition means that the topic must have exactly one partition.
 	SinglePartition bool
@@ -73,9 +73,9 @@ var specialTopics = []Kind{
 	}, {
 		Owner: ownerStreams, Globs: []string{
 			"*-repartition",
-			// A foreign-key join uses the next two names if the application has named the join, and
-			// otherwise the last two.
+			// The topics of a foreign-key join that the application has named:
 			"*-subscription-registration-topic", "*-subscription-response-topic",
+			// The topics of a foreign-key join without a name:
 			"*-SUBSCRIPTION-REGISTRATION-*-topic", "*-SUBSCRIPTION-RESPONSE-*-topic",
 		},
 		MorePartitions: streamsPartitions,

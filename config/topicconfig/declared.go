@@ -48,8 +48,12 @@ func Check(key, value string, at hcl.Range) diag.Diagnostic {
 // it returns the zero Diagnostic.
 func CheckBareNumber(key, value string, at hcl.Range) diag.Diagnostic {
 	n, err := strconv.ParseInt(strings.TrimSpace(value), 10, 64)
-	if err == nil && n > 0 && n < smallValues[key].usual {
-		detail := fmt.Sprintf(smallValues[key].hint, n)
+	limit, hasLimit := smallValues[key]
+	if err != nil || !hasLimit {
+		return diag.Diagnostic{}
+	}
+	if n > 0 && n < limit.lowestUsual {
+		detail := fmt.Sprintf(limit.hint, n)
 		return diag.WarningAt("suspicious_unit", "Very small value for config "+phrase.Quote(key), detail, at)
 	}
 	return diag.Diagnostic{}
@@ -58,8 +62,7 @@ func CheckBareNumber(key, value string, at hcl.Range) diag.Diagnostic {
 // IsClean reports whether Check accepts a config with neither an error nor a warning.
 func IsClean(key, value string) bool { return Check(key, value, hcl.Range{}).Code == "" }
 
-// minBareMs and minBareBytes are the lowest duration and size that can be written without a unit in
-// any config, and get no warning from CheckBareNumber.
+// CheckBareNumber never warns of a duration of at least minBareMs, or of a size of at least minBareBytes.
 const (
 	minBareMs    = 10_000
 	minBareBytes = 1 << 20
@@ -68,8 +71,8 @@ const (
 // smallValues has the lowest usual value of some configs, and the hint for a lower one. A lower number was
 // probably meant in another unit.
 var smallValues = map[string]struct {
-	usual int64
-	hint  string
+	lowestUsual int64
+	hint        string
 }{
 	"retention.ms":          {minBareMs, millisecondsHint},
 	"segment.ms":            {minBareMs, millisecondsHint},
@@ -101,9 +104,12 @@ func SuggestKey(key string) string {
 		return ""
 	}
 	key = strings.ToLower(strings.NewReplacer("_", ".", "-", ".").Replace(key))
-	inUnits := key
-	if i := strings.LastIndexByte(key, '.'); i > 0 && unitSuffixes[key[i+1:]] != "" {
-		inUnits = key[:i+1] + unitSuffixes[key[i+1:]]
+	inUnits := key // For retention.hours, this becomes retention.ms.
+	if dot := strings.LastIndexByte(key, '.'); dot > 0 {
+		stem, suffix := key[:dot], key[dot+1:]
+		if unit, isKnown := unitSuffixes[suffix]; isKnown {
+			inUnits = stem + "." + unit
+		}
 	}
 	for _, k := range []string{key, inUnits, strings.TrimPrefix(key, "log."), strings.TrimPrefix(inUnits, "log.")} {
 		for _, known := range state.TopicConfigs {

@@ -57,11 +57,15 @@ func checkValid(key state.TopicConfig, value string) error {
 			}
 		}
 	}
-	n, err := strconv.ParseFloat(value, 64)
 	hasRange := valid.Min != valid.Max
+	isException := value == valid.Also
+	if !hasRange || isException {
+		return nil
+	}
+	n, err := strconv.ParseFloat(value, 64)
 	minOfAnyRelease := cmp.Or(valid.MinBefore4, valid.Min)
 	outOfRange := err != nil || n < minOfAnyRelease || n > valid.Max
-	if !hasRange || !outOfRange || value == valid.Also {
+	if !outOfRange {
 		return nil
 	}
 	if math.IsInf(valid.Max, 1) {
@@ -73,9 +77,12 @@ func checkValid(key state.TopicConfig, value string) error {
 // SameValue reports whether two values of a topic config mean the same to
 // Kafka: numbers by value, booleans in any case, lists in any order.
 func SameValue(key, a, b string) bool {
+	if a == b {
+		return true
+	}
 	info, ok := kafkaKeys[key]
-	if a == b || !ok {
-		return a == b
+	if !ok {
+		return false
 	}
 	canonicalA, errA := Canonical(info.Type, a)
 	canonicalB, errB := Canonical(info.Type, b)
@@ -83,12 +90,12 @@ func SameValue(key, a, b string) bool {
 }
 
 // CheckValue returns an error if every release of Kafka would refuse the value of a topic config.
-// All values of an unknown key pass.
+// For an unknown key, it checks only the value's length.
 func CheckValue(key, value string) error {
-	info, ok := kafkaKeys[key]
 	if len(value) > state.MaxConfigBytes {
 		return fmt.Errorf("it has %d bytes; Kafka's limit is %d", len(value), state.MaxConfigBytes)
 	}
+	info, ok := kafkaKeys[key]
 	if !ok {
 		return nil
 	}
@@ -118,7 +125,8 @@ func Canonical(t state.ConfigType, value string) (string, error) {
 		}
 		return strconv.FormatInt(n, 10), nil
 	case state.TypeDouble:
-		f, err := strconv.ParseFloat(strings.TrimRight(text, "fFdD"), 64)
+		withoutSuffix := strings.TrimRight(text, "fFdD") // Java accepts 0.5f and 0.5d.
+		f, err := strconv.ParseFloat(withoutSuffix, 64)
 		parsed := err == nil || math.IsInf(f, 0) // Java rounds a huge number to infinity
 		if !parsed || !javaDouble.MatchString(text) {
 			return "", errors.New("use a number")
@@ -175,7 +183,9 @@ func IsRemovedKey(key string) bool { return slices.Contains(removedKeys, key) }
 // key or its value.
 func NeedsKafka3(key, value string) bool {
 	valid := kafkaKeys[key].Valid
-	return IsRemovedKey(key) || (valid.MinBefore4 > 0 && float64(IntValue(value)) < valid.Min)
+	wasMinRaised := valid.MinBefore4 > 0
+	isBelowMin := float64(IntValue(value)) < valid.Min
+	return IsRemovedKey(key) || (wasMinRaised && isBelowMin)
 }
 
 // IsVendorKey reports whether only a vendor's brokers have a config key.

@@ -28,9 +28,11 @@ type unit struct {
 
 func format(n, minBare int64, largestFirst []unit) string {
 	for _, u := range largestFirst {
-		fits := n >= u.size && n%u.size == 0
-		if u.size == 1 {
+		var fits bool
+		if isBaseUnit := u.size == 1; isBaseUnit {
 			fits = n >= 0 && n < minBare
+		} else {
+			fits = n >= u.size && n%u.size == 0
 		}
 		if fits {
 			return strconv.FormatInt(n/u.size, 10) + u.name

@@ -52,7 +52,8 @@ func ParseDuration(s string) (time.Duration, error) {
 		rest = cmp.Or(m[2], "0")
 	}
 	d, err := time.ParseDuration(rest)
-	if err != nil || d < 0 || days+d < 0 {
+	overflows := days+d < 0
+	if err != nil || d < 0 || overflows {
 		return 0, fmt.Errorf(`invalid duration %s; use one such as "30m", "1h30m" or "2d"`, phrase.Quote(s))
 	}
 	return days + d, nil

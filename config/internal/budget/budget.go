@@ -81,7 +81,7 @@ func (b *Budget) Spend(cost int) error {
 
 // SetAside replaces the budget by a fresh one, and returns a function that restores the original. If the fresh
 // budget ran out and that was not reported, the original inherits the error.
-func (b *Budget) SetAside() (resume func()) {
+func (b *Budget) SetAside() (restore func()) {
 	outer := *b
 	*b = Budget{Left: Total}
 	return func() {
@@ -108,8 +108,10 @@ func (b *Budget) Evaluate(e hclsyntax.Expression, ctx *hcl.EvalContext) (cty.Val
 		return cty.DynamicVal, nil
 	}
 	v, diags := e.Value(ctx)
+	// A computed string can later be converted to a number, so it is checked like a literal. A reference such as
+	// local.x computes no new string.
 	if _, isReference := e.(*hclsyntax.ScopeTraversalExpr); !isReference && b.Err == nil {
-		b.Err = CheckText(TextOf(v)) // Any string can later be converted to a number, so it is checked like a literal.
+		b.Err = CheckText(TextOf(v))
 	}
 	if b.Spend(len(diags)*DiagnosticCost) != nil || b.SpendOn(v) != nil {
 		return cty.DynamicVal, nil

@@ -34,11 +34,11 @@ func (e meteredExpr) UnwrapExpression() hcl.Expression { return e.Expression }
 func (b *Budget) Meter(root hclsyntax.Node) {
 	b.Left += sourceAllowance * LengthOf(root)
 	_ = hclsyntax.VisitAll(root, func(node hclsyntax.Node) hcl.Diagnostics {
-		_, isBranch := node.(*hclsyntax.ConditionalExpr)
+		_, isConditional := node.(*hclsyntax.ConditionalExpr)
 		for _, operand := range operands(node) {
 			if e := *operand; e != nil {
 				wrapped := &hclsyntax.ParenthesesExpr{Expression: e, SrcRange: e.Range()}
-				*operand = meteredExpr{ParenthesesExpr: wrapped, budget: b, isBranch: isBranch}
+				*operand = meteredExpr{ParenthesesExpr: wrapped, budget: b, isBranch: isConditional}
 			}
 		}
 		return nil

@@ -58,15 +58,19 @@ func (b *Budget) SpendOnRegex(call RegexCall, args []cty.Value) error {
 		return nil // The function itself reports an invalid pattern.
 	}
 	size := programSize(parsed)
-	const capturesPerStep = 8 // Each step copies the positions of all groups.
-	stepsPerByte := size * (1 + parsed.MaxCap()/capturesPerStep)
-	search := 1 + stepsPerByte*len(text)/stepsPerUnit
-	if err := b.Spend(size*instructionCost + search); err != nil || !call.findsAll {
+	const groupsPerExtraStep = 8 // Each step copies the positions of all groups, so groups slow a search down.
+	groups := parsed.MaxCap()
+	stepsPerByte := size * (1 + groups/groupsPerExtraStep)
+	searchCost := 1 + stepsPerByte*len(text)/stepsPerUnit
+	if err := b.Spend(size*instructionCost + searchCost); err != nil {
 		return err
 	}
+	if !call.findsAll {
+		return nil
+	}
 	// Each match is searched twice: below, and by the function itself.
-	perMatch := 2*search + ExpressionCost*(1+parsed.MaxCap())
-	if len(args) > 2 {
+	perMatch := 2*searchCost + ExpressionCost*(1+groups)
+	if hasReplacement := len(args) > 2; hasReplacement {
 		replacement := TextOf(args[2])
 		expandedBytes := strings.Count(replacement, "$") * len(text) // Each reference to a group can repeat the whole text.
 		perMatch += (len(replacement) + expandedBytes) / BytesPerUnit
@@ -76,7 +80,8 @@ func (b *Budget) SpendOnRegex(call RegexCall, args []cty.Value) error {
 		return nil // The function itself reports an invalid pattern.
 	}
 	affordable := b.Left / perMatch
-	return b.Spend(perMatch * len(compiled.FindAllStringIndex(text, affordable+1)))
+	matches := compiled.FindAllStringIndex(text, affordable+1) // One match too many is enough to exceed the budget.
+	return b.Spend(perMatch * len(matches))
 }
 
 func parsingCost(pattern string) int {

@@ -1,6 +1,7 @@
 package budget
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"regexp"
@@ -38,8 +39,10 @@ func (s *valueSize) add(v cty.Value, depth int) error {
 		s.conversion += numberCost
 		n := v.AsBigFloat()
 		binaryExponent := n.MantExp(nil)
-		if !n.IsInt() || binaryExponent > 64 {
-			s.conversion += fractionCost + 2*max(binaryExponent, -binaryExponent)
+		isHuge := binaryExponent > 64
+		if !n.IsInt() || isHuge {
+			absoluteExponent := max(binaryExponent, -binaryExponent)
+			s.conversion += fractionCost + 2*absoluteExponent
 		}
 		return checkMagnitude(v)
 	case !v.CanIterateElements():
@@ -70,7 +73,7 @@ func CostOf(v cty.Value) int {
 
 // checkMagnitude refuses a number that takes long to write as digits.
 func checkMagnitude(number cty.Value) error {
-	const maxBits = 4 * MaxDigits
+	const maxBits = 4 * MaxDigits // A decimal digit takes less than 4 bits.
 	n := number.AsBigFloat()
 	if exponent := n.MantExp(nil); n.IsInf() || exponent > maxBits || exponent < -maxBits {
 		return errors.New("a number is too large or too small")
@@ -105,7 +108,10 @@ func CheckText(s string) error {
 	if m == nil {
 		return nil
 	}
-	if exponent, err := strconv.Atoi("0" + m[2]); err != nil || exponent > MaxDigits || len(s) > MaxDigits+10 {
+	const maxLength = MaxDigits + 10 // The margin allows for a sign, a point and an exponent.
+	exponentDigits := cmp.Or(m[2], "0")
+	exponent, err := strconv.Atoi(exponentDigits)
+	if err != nil || exponent > MaxDigits || len(s) > maxLength {
 		return errors.New("the number is too large")
 	}
 	return nil
