@@ -60,9 +60,9 @@ func (r aclRule) blockType() string {
 
 // attributes returns an edit for each attribute of the block. The value is null if the default applies.
 func (r aclRule) attributes() []edit {
-	from, pattern := null, null
+	hostList, pattern := null, null
 	if !slices.Equal(r.lists[hosts], []string{state.Wildcard}) {
-		from = stringList(r.lists[hosts])
+		hostList = stringList(r.lists[hosts])
 	}
 	if r.pattern != "" {
 		pattern = cty.StringVal(string(r.pattern))
@@ -70,7 +70,7 @@ func (r aclRule) attributes() []edit {
 	return []edit{
 		{path: "resources", value: stringList(r.lists[resources])},
 		{path: "operations", value: stringList(r.lists[operations])},
-		{path: "hosts", value: from},
+		{path: "hosts", value: hostList},
 		{path: "pattern_type", value: pattern},
 	}
 }
@@ -107,7 +107,8 @@ func writeRules(body *hclwrite.Body, rules []aclRule) {
 	}
 }
 
-// joinRules merges the rules that are equal except for the list with the given index.
+// joinRules merges the rules that are equal except for the list with the given index. With the index
+// operations, "Read on topic a" and "Write on topic a" become "Read and Write on topic a".
 func joinRules(rules []aclRule, list int) (joined []aclRule) {
 	index := map[string]int{}
 	for _, r := range rules {
@@ -135,10 +136,11 @@ const (
 // the most similar new rule, so that its comments keep their places. It refuses to replace expressions.
 func (e edit) applyRules(text string, block *hclsyntax.Block) (edited string, obstacle *hclsyntax.Attribute) {
 	rules := rulesOf(e.rules)
+	if e.path == addedRules {
+		return appendRules(text, rules), nil
+	}
+	// Go backwards, so that an edit does not shift the offsets of the blocks that are still to do.
 	for _, inner := range slices.Backward(block.Body.Blocks) {
-		if e.path == addedRules {
-			break // The existing blocks stay as they are.
-		}
 		for _, a := range inner.Body.Attributes {
 			if !isLiteral(a.Expr) {
 				return "", inner.Body.Attributes["resources"]
@@ -151,19 +153,25 @@ func (e edit) applyRules(text string, block *hclsyntax.Block) (edited string, ob
 		}
 		best := slices.Index(similarities, slices.Max(similarities))
 		start, end := inner.Range().Start.Byte, inner.Range().End.Byte
-		own := text[start:end]
+		innerText := text[start:end]
 		for _, change := range rules[best].attributes() {
-			if !change.removes() || inner.Body.Attributes[change.path] != nil {
-				own, _ = change.applyTo(own) // The block has only literals.
+			isAlreadyAbsent := change.removes() && inner.Body.Attributes[change.path] == nil
+			if !isAlreadyAbsent {
+				innerText, _ = change.applyTo(innerText) // The block has only literals.
 			}
 		}
-		text = text[:start] + own + text[end:]
+		text = text[:start] + innerText + text[end:]
 		rules = slices.Delete(rules, best, best+1)
 	}
+	return appendRules(text, rules), nil
+}
+
+// appendRules adds allow and deny blocks at the end of the text of a principal block.
+func appendRules(text string, rules []aclRule) string {
 	if len(rules) == 0 {
-		return text, nil
+		return text
 	}
 	file := hclwrite.NewEmptyFile()
 	writeRules(file.Body(), rules)
-	return insert(text, bracesOf(parseBlock(text)), strings.TrimSpace(string(file.Bytes()))), nil
+	return insert(text, bracesOf(parseBlock(text)), strings.TrimSpace(string(file.Bytes())))
 }

@@ -56,14 +56,14 @@ func (im *importer) topicBlocks() (added []newBlock) {
 	topics, skipped := im.undeclaredTopics()
 	globs := lists.Map(skipped, func(s Skipped) string { return s.Glob })
 	expected := without(lists.SortedUnique(globs), "")
+	hasUnmanagedBlock := d.Unmanaged.Source.File != ""
 	switch {
-	case len(expected) == 0:
-	case d.Unmanaged.Source.File == "":
+	case len(expected) > 0 && !hasUnmanagedBlock:
 		comments := []string{"Applications such as Kafka Streams and Kafka Connect manage these topics."}
 		added = append(added, im.ownBlock(im.sharedFile(), "unmanaged", "", comments, func(body *hclwrite.Body) {
 			body.SetAttributeValue("expected", stringList(expected))
 		}))
-	default:
+	case len(expected) > 0 && hasUnmanagedBlock:
 		im.warn(d.Unmanaged.Source, "Topics that applications manage were not imported",
 			"Drift reports these topics until you add them to unmanaged.expected: "+hclfile.ValueText(stringList(expected)))
 	}
@@ -82,10 +82,14 @@ func (im *importer) warnOfLateTeams() {
 	teams, files := map[string]bool{}, map[string]bool{}
 	for _, t := range d.Topics {
 		team := d.TeamOf(t.Name)
+		if team == "" || im.created[t.Source.File] {
+			continue
+		}
 		isOldTeamFile := func(file string) bool { return strings.HasPrefix(file, folderOf(team)) && !im.created[file] }
-		wasImportedToTop := team != "" && !isOldTeamFile(t.Source.File) && !im.created[t.Source.File]
-		if wasImportedToTop && !slices.ContainsFunc(d.Files, isOldTeamFile) {
-			teams[team], files[t.Source.File] = true, true
+		isInTopFolder := !strings.HasPrefix(t.Source.File, folderOf(team))
+		if isInTopFolder && !slices.ContainsFunc(d.Files, isOldTeamFile) {
+			teams[team] = true
+			files[t.Source.File] = true
 		}
 	}
 	if len(teams) == 0 {
@@ -116,12 +120,14 @@ func (im *importer) undeclaredTopics() (topics []*importedTopic, skipped []Skipp
 	usage := findings.NewUsage(d, s)
 	for i := range s.Topics {
 		t := &s.Topics[i]
+		if d.Mentions(t.Name) || !im.selects(t.Name) {
+			continue
+		}
 		manager := usage.ManagerByName(t.Name)
 		if t.Name == config.DefaultJournalTopic {
 			manager = findings.Manager{Name: "ballast", Glob: t.Name}
 		}
 		switch {
-		case d.Mentions(t.Name) || !im.selects(t.Name):
 		case o.Internal || slices.Contains(o.Topics, t.Name):
 			topics = append(topics, describe(t))
 		case t.Internal || specialtopics.IsKafkasOwn(t.Name):

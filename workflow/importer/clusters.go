@@ -34,7 +34,7 @@ type fit int
 const (
 	// unknownFit means that the options do not select the declaration, or that the snapshot lacks the facts.
 	unknownFit fit = iota
-	// fits means that the cluster has what is declared, apart from values that an on block can override.
+	// fits means that the cluster has what is declared, apart from values that an "on" block can override.
 	fits
 	doesNotFit
 )
@@ -65,12 +65,13 @@ func (im *importer) addCluster(c config.Cluster) {
 	for _, b := range im.blocks() {
 		// With several clusters, the blocks that need the attribute have it already.
 		nowNeedsClusters := schema.NeedsClusters(b.Type) && len(existing) == 1
-		mustStay := b.Type == "balance" || nowNeedsClusters
-		if len(existing) > 0 && mustStay && b.Body.Attributes["clusters"] == nil {
+		couldHarm := b.Type == "balance" || nowNeedsClusters
+		isForAllClusters := b.Body.Attributes["clusters"] == nil
+		if len(existing) > 0 && couldHarm && isForAllClusters {
 			edited[b] = im.editedText(b, []edit{{path: "clusters", value: stringList(existing)}})
 		}
 		if b.Type == "cluster" {
-			added[0].after = b
+			added[0].after = b // The new cluster block follows the last existing one.
 		}
 	}
 	im.change(edited, added)
@@ -125,12 +126,12 @@ func (im *importer) excludeBlocks() {
 		has := func(f fit) bool {
 			return slices.ContainsFunc(instances, func(d declaration) bool { return d.fit == f })
 		}
-		leaves := has(doesNotFit)
+		excludesCluster := has(doesNotFit)
 		if has(unknownFit) {
-			leaves = im.isAddingCluster()
+			excludesCluster = im.isAddingCluster()
 		}
 		b := im.blockAt(instances[0].at)
-		if leaves {
+		if excludesCluster {
 			edits[b] = im.exclusionEdits(b)
 		}
 	}
@@ -138,8 +139,8 @@ func (im *importer) excludeBlocks() {
 }
 
 // exclusionEdits returns the edit that removes the imported cluster from a block. It returns none
-// if the block is for this cluster alone, because the difference is then a change that has not been
-// applied yet.
+// if the block is for this cluster alone. Such a block was written for the cluster, so if it does not fit,
+// it is waiting to be applied.
 func (im *importer) exclusionEdits(b *block) []edit {
 	names, isKnown := im.clustersOf(b)
 	if !isKnown {

@@ -97,10 +97,12 @@ func (im *importer) tallyOf(path string, edits map[string][]edit, added []*impor
 	t := tally{current: declaredValue(&d.Defaults, path)}
 	canInherit := func(topic string) bool {
 		defaults, _ := d.DefaultsOf(topic)
-		return slices.Contains(usualPaths, path) && defaults.Lines[path] == d.Defaults.Lines[path]
+		isSetByNamedDefaults := defaults.Lines[path] != d.Defaults.Lines[path]
+		return slices.Contains(usualPaths, path) && !isSetByNamedDefaults
 	}
 	for _, topic := range d.Topics {
-		if topic.Lines[path] != d.Defaults.Lines[path] && !canInherit(topic.Name) {
+		inherits := topic.Lines[path] == d.Defaults.Lines[path]
+		if !inherits && !canInherit(topic.Name) {
 			continue
 		}
 		vote := t.current
@@ -129,8 +131,8 @@ func (im *importer) usualValues(edits map[string][]edit) map[string]cty.Value {
 	for _, path := range lists.SortedUnique(paths) {
 		values[path], isDecided[path] = im.tallyOf(path, edits, added).usual(path)
 	}
+
 	// The defaults must work for new topics in this cluster, even if it has too few topics for a vote.
-	intOf := func(path string) int { return topicconfig.IntValue(hclfile.ValueText(values[path])) }
 	brokers := len(im.snapshot.Brokers)
 	// A default replication factor of 1 is rarely meant for a larger cluster that is added later.
 	inheritsFactorOne := im.isAddingCluster() && d.Defaults.ReplicationFactor == 1
@@ -144,27 +146,36 @@ func (im *importer) usualValues(edits map[string][]edit) map[string]cty.Value {
 			values[minISRPath] = number(minISR)
 		}
 	}
-	isTooHigh := brokers > 0 && d.Defaults.ReplicationFactor > brokers && !d.Cluster.Hosted
-	if isTooHigh && intOf("replication_factor") > brokers {
-		values["replication_factor"], _ = im.tallyOf("replication_factor", edits, added).mostCommon()
-		values["replication_factor"] = number(min(brokers, intOf("replication_factor")))
+
+	// A topic cannot have more replicas than the cluster has brokers.
+	knowsBrokers := brokers > 0 && !d.Cluster.Hosted
+	isDeclaredFactorTooHigh := knowsBrokers && d.Defaults.ReplicationFactor > brokers
+	if isDeclaredFactorTooHigh && intOf(values["replication_factor"]) > brokers {
+		mostCommon, _ := im.tallyOf("replication_factor", edits, added).mostCommon()
+		values["replication_factor"] = number(min(brokers, intOf(mostCommon)))
 	}
-	isFirst := lacksDefaults || im.isAddingCluster() // No defaults were chosen for this cluster yet.
-	factor := intOf("replication_factor")
-	choosesFactor := isFirst || isTooHigh
-	if choosesFactor && factor > 0 && intOf(minISRPath) > factor {
+
+	// If this import chooses the replication factor, the min ISR must fit that factor.
+	areFirstDefaults := lacksDefaults || im.isAddingCluster() // No defaults were chosen for this cluster yet.
+	choosesFactor := areFirstDefaults || isDeclaredFactorTooHigh
+	factor := intOf(values["replication_factor"])
+	hasFactor := factor > 0
+	if choosesFactor && hasFactor && intOf(values[minISRPath]) > factor {
 		values[minISRPath] = null
 	}
-	if isFirst && intOf("replication_factor") > 0 && !im.survivesAStop(values) {
+	if areFirstDefaults && hasFactor && !im.survivesAStop(values) {
 		maps.Copy(values, im.usualRedundancy(added))
 	}
 	maps.DeleteFunc(values, func(path string, v cty.Value) bool { return v.RawEquals(declaredValue(&d.Defaults, path)) })
 	return values
 }
 
+// intOf returns a value as a whole number, or 0 if it is null or anything else.
+func intOf(v cty.Value) int { return topicconfig.IntValue(hclfile.ValueText(v)) }
+
 // survivesAStop reports whether a topic with the given values accepts writes while one broker is down.
 func (im *importer) survivesAStop(values map[string]cty.Value) bool {
-	factor := topicconfig.IntValue(hclfile.ValueText(values["replication_factor"]))
+	factor := intOf(values["replication_factor"])
 	minISR := hclfile.ValueText(values[minISRPath])
 	if values[minISRPath].IsNull() {
 		minISR = state.NewInheritance(im.snapshot).Assumed(&state.Topic{}, state.MinISRConfig)
@@ -176,8 +187,9 @@ func (im *importer) survivesAStop(values map[string]cty.Value) bool {
 // broker. Voting on each value separately can give a pair that no topic has. It returns nil if most topics
 // would not survive the stop.
 func (im *importer) usualRedundancy(added []*importedTopic) (usual map[string]cty.Value) {
-	names := append(lists.Map(added, func(t *importedTopic) string { return t.name }),
-		lists.Map(im.desired().Topics, func(t config.Topic) string { return t.Name })...)
+	addedNames := lists.Map(added, func(t *importedTopic) string { return t.name })
+	declaredNames := lists.Map(im.desired().Topics, func(t config.Topic) string { return t.Name })
+	names := slices.Concat(addedNames, declaredNames)
 	topics := lists.Filter(lists.Map(names, im.snapshot.Topic), func(t *state.Topic) bool { return t != nil })
 	pairOf := func(t *state.Topic) string {
 		return fmt.Sprint(t.UsualFactor(), " ", t.Overrides()[state.MinISRConfig])
@@ -197,7 +209,7 @@ func (im *importer) usualRedundancy(added []*importedTopic) (usual map[string]ct
 			usual, most = values, len(same)
 		}
 	}
-	if 2*surviving < len(topics) {
+	if failing := len(topics) - surviving; failing > surviving {
 		return nil
 	}
 	return usual
@@ -209,9 +221,11 @@ func (im *importer) addDefaults(others []*config.Desired) (added bool) {
 		return false
 	}
 	values := im.usualValues(nil)
-	// Write no defaults if that would hide that the options select no topic, or that the import names no cluster.
+	// An import that finds no topic still writes defaults, as a start for an empty cluster. But if its globs match
+	// nothing, or it has no cluster block, a new file would hide from the user that nothing was imported.
 	topics, _ := im.undeclaredTopics()
-	isPointless := len(topics) == 0 && (im.options.Topics != nil || im.desired().Cluster.Name == "")
+	coversWholeNamedCluster := im.options.Topics == nil && im.desired().Cluster.Name != ""
+	isPointless := len(topics) == 0 && !coversWholeNamedCluster
 	if len(values) == 0 || isPointless {
 		return false
 	}
@@ -243,7 +257,7 @@ func (im *importer) editDefaults(byTopic map[string][]edit) {
 	b := im.blockAt(d.Defaults.Source)
 	// The placement rules of the defaults can be invalid for this cluster even if no topic inherits them, for
 	// instance if they name another cluster's site. Only in that case are they turned off here.
-	edits := placementEdits(&d.Defaults, config.SpreadDefault, otherReplicas)
+	edits := placementEdits(&d.Defaults, config.SpreadDefault, replicasDiffer)
 	if len(edits) > 0 && !im.hasGeneralErrorIn(b) {
 		edits = nil
 	}
@@ -261,19 +275,21 @@ func (im *importer) editDefaults(byTopic map[string][]edit) {
 func changedDefaults(before, after *config.Topic) (lines []string) {
 	for _, path := range usualPaths {
 		if value := declaredValue(after, path); !value.RawEquals(declaredValue(before, path)) {
-			lines = append(lines, attributeOrder[attributeRank(path)]+" = "+hclfile.ValueText(value))
+			lines = append(lines, attributeOf(path)+" = "+hclfile.ValueText(value))
 		}
 	}
 	return lines
 }
 
-// shortenOverrides rewrites the edited topic blocks in which several on blocks only restore their clusters'
-// defaults. It changes no declared value.
+// shortenOverrides rewrites the edited topic blocks so that they need fewer overrides. It changes no declared value.
+//
+// For example, a block has partitions = 12 for prod, and its "on" blocks for dev and test only repeat their
+// defaults. Afterwards, the block has only on "prod" { partitions = 12 }.
 func (im *importer) shortenOverrides(others []*config.Desired) {
 	clusters := append(slices.Clone(others), im.desired())
 	edits := map[*block][]edit{}
 	for _, b := range im.blocks() {
-		if b.Type != "topic" || !im.changed["topic"][b.label()] || !isPlainTopic(b.text) || commentsIn(b.text) != "" {
+		if !im.isEditedLiteralTopic(b) || commentsIn(b.text) != "" {
 			continue
 		}
 		names, _ := im.clustersOf(b)
@@ -289,11 +305,11 @@ func (im *importer) shortenOverrides(others []*config.Desired) {
 	im.edit(edits)
 }
 
-// removeNeedlessNulls removes the nulls that no longer override any value from the on blocks of edited topics.
+// removeNeedlessNulls cleans up the "on" blocks of edited topics. It removes each null that has no value to undo.
 func (im *importer) removeNeedlessNulls(others []*config.Desired) {
 	edits := map[*block][]edit{}
 	for _, b := range im.blocks() {
-		if b.Type != "topic" || !im.changed["topic"][b.label()] || !isPlainTopic(b.text) {
+		if !im.isEditedLiteralTopic(b) {
 			continue
 		}
 		stated, overrides := hclfile.StatedValues(b.Block), hclfile.Overrides(b.Block)
@@ -304,7 +320,7 @@ func (im *importer) removeNeedlessNulls(others []*config.Desired) {
 				_, isInherited := defaults.Lines[path]
 				hasValueBelow := stated[path] != nil || isInherited || slices.Contains(ambiguous, path)
 				if value.IsNull() && isValuePath(path) && !hasValueBelow {
-					edits[b] = append(edits[b], edit{on: d.Cluster.Name, path: path, value: null})
+					edits[b] = append(edits[b], edit{onCluster: d.Cluster.Name, path: path, value: null})
 				}
 			}
 		}
@@ -317,9 +333,13 @@ func isValuePath(path string) bool {
 	return slices.Contains(usualPaths, path) || strings.HasPrefix(path, "config.")
 }
 
-// isPlainTopic reports whether a topic block has only literal values, and no attribute that changes the meaning
+func (im *importer) isEditedLiteralTopic(b *block) bool {
+	return b.Type == "topic" && im.changed["topic"][b.label()] && isLiteralTopic(b.text)
+}
+
+// isLiteralTopic reports whether a topic block has only literal values, and no attribute that changes the meaning
 // of others.
-func isPlainTopic(text string) bool {
+func isLiteralTopic(text string) bool {
 	b := parseBlock(text)
 	ofOnBlocks := slices.Collect(maps.Values(hclfile.Overrides(b)))
 	for _, values := range append(ofOnBlocks, hclfile.StatedValues(b)) {
@@ -332,7 +352,7 @@ func isPlainTopic(text string) bool {
 	return true
 }
 
-// exceptionEdits moves a value of a topic into the on blocks of the clusters that use it, so that the other
+// exceptionEdits moves a value of a topic into the "on" blocks of the clusters that use it, so that the other
 // clusters inherit their defaults. It returns edits only if the block then has fewer overrides.
 func exceptionEdits(b *block, path string, clusters []*config.Desired) []edit {
 	value, _ := hclfile.StatedValues(b.Block)[path].Value(nil) // It is a literal.
@@ -345,15 +365,17 @@ func exceptionEdits(b *block, path string, clusters []*config.Desired) []edit {
 			return nil
 		}
 		isDefault := declaredValue(topic, path).RawEquals(declaredValue(&defaults, path))
-		switch isOverridden := overrides[d.Cluster.Name][path] != nil; {
+		isOverridden := overrides[d.Cluster.Name][path] != nil
+		switch {
 		case isOverridden && isDefault:
-			removed = append(removed, edit{on: d.Cluster.Name, path: path, value: null})
+			removed = append(removed, edit{onCluster: d.Cluster.Name, path: path, value: null})
 		case !isOverridden && !isDefault:
-			added = append(added, edit{on: d.Cluster.Name, path: path, value: value})
+			added = append(added, edit{onCluster: d.Cluster.Name, path: path, value: value})
 		}
 	}
 	if len(removed) <= len(added) {
 		return nil
 	}
-	return slices.Concat([]edit{{path: path, value: null}}, removed, added)
+	outerRemoval := edit{path: path, value: null}
+	return slices.Concat([]edit{outerRemoval}, removed, added)
 }

@@ -66,8 +66,7 @@ type newBlock struct {
 	// text includes the comments above the block.
 	text string
 	file string
-	// If the field after is set, the new block is inserted after that block, and the field file is
-	// ignored.
+	// after is nil, or the existing block that the new one must follow. It wins over newBlock.file.
 	after *block
 }
 
@@ -150,6 +149,7 @@ func (d *draft) blocksIn(file string) []*block {
 	return d.parsed[file]
 }
 
+// trailingComment matches the comments at the start of a text: any number of /* */, and then one with # or //.
 var trailingComment = regexp.MustCompile(`^([ \t]*/\*(?s:.*?)\*/)*([ \t]*(#|//).*)?`)
 
 // blocks returns the top-level blocks of all files that the imported cluster reads.
@@ -185,7 +185,8 @@ func (d *draft) edit(edits map[*block][]edit) {
 // error that stops all plans. See diag.IsGeneralError.
 func (d *draft) editIfValid(edits map[*block][]edit) {
 	trial := *d
-	trial.inputs.Edited, trial.changed = maps.Clone(d.inputs.Edited), map[string]map[string]bool{}
+	trial.inputs.Edited = maps.Clone(d.inputs.Edited)
+	trial.changed = map[string]map[string]bool{}
 	trial.warnings = diag.Set{}
 	trial.edit(edits)
 	if !slices.ContainsFunc(trial.load(d.inputs.Cluster, reportContradictions).Diagnostics, diag.IsGeneralError) {
@@ -215,7 +216,8 @@ func (d *draft) editedText(b *block, edits []edit) string {
 		}
 		at := e.at
 		// Point at the obstacle, unless the edit already points at a line inside the block.
-		if a := b.Body.Attributes[obstacle.Name]; a != nil && (d.blockAt(at) != b || at == b.source()) {
+		pointsInside := d.blockAt(at) == b && at != b.source()
+		if a := b.Body.Attributes[obstacle.Name]; a != nil && !pointsInside {
 			at = diag.Source{File: b.file(), Line: a.SrcRange.Start.Line}
 		}
 		d.warn(at, "Cannot update "+strings.TrimPrefix(e.path, "config.")+" of "+e.subject,
@@ -245,7 +247,8 @@ func (d *draft) change(edited map[*block]string, added []newBlock) {
 	appended := map[string][]string{} // The keys are file names.
 	for _, n := range added {
 		d.noteChange(n.kind, n.label)
-		if b := cmp.Or(n.after, siblings[[3]string{path.Dir(n.file), n.kind, n.label}]); b != nil {
+		sibling := siblings[folderAndHeader{folder: path.Dir(n.file), kind: n.kind, label: n.label}]
+		if b := cmp.Or(n.after, sibling); b != nil {
 			replacements[b] = cmp.Or(replacements[b], b.text) + "\n\n" + n.text
 		} else {
 			appended[n.file] = append(appended[n.file], n.text)
@@ -277,12 +280,14 @@ func (d *draft) format() {
 	}
 }
 
+type folderAndHeader struct{ folder, kind, label string }
+
 // lastBlocksByHeader returns the last block for each folder, kind and label. With one cluster it returns none.
-func (d *draft) lastBlocksByHeader() map[[3]string]*block {
-	last := map[[3]string]*block{}
+func (d *draft) lastBlocksByHeader() map[folderAndHeader]*block {
+	last := map[folderAndHeader]*block{}
 	if d.hasOtherClusters() {
 		for _, b := range d.blocks() {
-			last[[3]string{path.Dir(b.file()), b.Type, b.label()}] = b
+			last[folderAndHeader{folder: path.Dir(b.file()), kind: b.Type, label: b.label()}] = b
 		}
 	}
 	return last
@@ -293,7 +298,7 @@ func (d *draft) replaced(replacements map[*block]string) map[string]string {
 	texts := map[string]string{}
 	for b := range replacements {
 		if texts[b.file()] != "" {
-			continue
+			continue // All blocks of this file are already replaced.
 		}
 		src := d.loaded.Text(b.file())
 		var text strings.Builder

@@ -23,9 +23,9 @@ import (
 type edit struct {
 	// subject names the block in warnings, such as `topic "orders"`.
 	subject string
-	// The field on is the cluster whose "on" block is edited. That block is added if it is missing.
-	// If the field is empty, the outer block itself is edited.
-	on string
+	// onCluster is the label of the "on" block to edit, which is added if it is missing. With "", the outer
+	// block itself is edited.
+	onCluster string
 	// path names the attribute, like a key of config.Topic.Lines. It can also be addedRules or replacedRules.
 	path string
 	// value is the new value. Null removes the attribute, unless the field inherited is true.
@@ -75,7 +75,7 @@ func (e edit) applyTo(text string) (edited string, obstacle *hclsyntax.Attribute
 	switch {
 	case e.path == "clusters":
 		return e.setAttribute(text, block, e.path)
-	case e.on != "":
+	case e.onCluster != "":
 		return e.applyToOverride(text, block)
 	case attributes["for_each"] != nil:
 		return "", attributes["for_each"]
@@ -113,13 +113,16 @@ func (e edit) setConfig(
 	for _, item := range object.Items {
 		name, diags := item.KeyExpr.Value(nil)
 		isKey := name.RawEquals(cty.StringVal(key))
-		if diags.HasErrors() || (isKey && !isLiteral(item.ValueExpr)) {
+		switch {
+		case diags.HasErrors(): // A computed key could be the one to edit.
 			return "", configs
-		}
-		if isKey && e.removes() && len(object.Items) == 1 {
+		case !isKey:
+			continue
+		case !isLiteral(item.ValueExpr):
+			return "", configs
+		case e.removes() && len(object.Items) == 1:
 			return remove(text, configs.NameRange, object.Range()), nil
-		}
-		if isKey {
+		default:
 			return e.replace(text, item.KeyExpr.Range(), item.ValueExpr)
 		}
 	}
@@ -135,19 +138,22 @@ func (e edit) isPossibleIn(text string) bool {
 	return obstacle == nil
 }
 
-// applyToOverride carries out an edit of an on block for applyTo. It removes the override if the new value is
+// applyToOverride carries out an edit of an "on" block for applyTo. It removes the override if the new value is
 // null, or equals the value in the outer block. If an explicit null turns out to be needed, the next round of
 // the import adds it.
 func (e edit) applyToOverride(text string, block *hclsyntax.Block) (edited string, obstacle *hclsyntax.Attribute) {
-	cluster := e.on
-	e.on, e.inherited = "", false
+	cluster := e.onCluster
+	e.onCluster, e.inherited = "", false
 	withOuterEdited, _ := e.applyTo(text)
 	equalsOuterValue := withOuterEdited == text
 	if equalsOuterValue {
 		removal := e
 		removal.value = null
-		if shorter, obstacle := removal.applyWithin(text, block, "on", cluster); obstacle == nil && len(shorter) < len(text) {
-			return shorter, nil
+		withoutOverride, obstacle := removal.applyWithin(text, block, "on", cluster)
+		// If there is no override to remove, applyWithin adds a null instead, which makes the text longer.
+		wasRemoved := obstacle == nil && len(withoutOverride) < len(text)
+		if wasRemoved {
+			return withoutOverride, nil
 		}
 	}
 	return e.applyWithin(text, block, "on", cluster)
@@ -166,7 +172,9 @@ func (e edit) applyWithin(
 		}
 		added, _ := e.applyTo(header + " {}") // Nothing in an empty block can prevent an edit.
 		// A new block with one attribute is written on one line.
-		if lines := strings.Split(added, "\n"); len(lines) == 3 && len(parseBlock(added).Body.Blocks) == 0 {
+		lines := strings.Split(added, "\n")
+		hasOneLineInBraces := len(lines) == 3
+		if hasOneLineInBraces && len(parseBlock(added).Body.Blocks) == 0 {
 			added = strings.Join(lines, " ")
 		}
 		siblings := outer.Body.Blocks
@@ -181,7 +189,8 @@ func (e edit) applyWithin(
 	if obstacle != nil {
 		return "", obstacle
 	}
-	if emptyBlock.MatchString(edited) && commentsIn(edited+trailingComment.FindString(text[end:])) == "" {
+	commentAfter := trailingComment.FindString(text[end:])
+	if emptyBlock.MatchString(edited) && commentsIn(edited+commentAfter) == "" {
 		return strings.TrimRight(text[:start], " \t\r\n") + text[end:], nil
 	}
 	return text[:start] + edited + text[end:], nil
@@ -220,7 +229,7 @@ func bracesOf(b *hclsyntax.Block) hcl.Range {
 	return hcl.RangeBetween(b.OpenBraceRange, b.CloseBraceRange)
 }
 
-// isLiteral reports whether an expression is a plain value, or a list of them.
+// isLiteral reports whether an expression is a constant such as "7d" or -1, or a list of constants.
 func isLiteral(e hclsyntax.Expression) bool {
 	switch e := e.(type) {
 	case *hclsyntax.LiteralValueExpr:
@@ -270,38 +279,38 @@ func (e edit) replace(
 // editList returns the text of a literal list with the wanted elements. Elements that stay keep their places,
 // and new ones follow them. All comments stay.
 func editList(text string, list *hclsyntax.TupleConsExpr, wanted []cty.Value) string {
+	closingBracket := list.SrcRange.End.Byte - 1
+	// Element i, with the comma and the comments after it, is text[starts[i]:starts[i+1]].
 	starts := lists.Map(list.Exprs, func(e hclsyntax.Expression) int { return e.Range().Start.Byte })
-	starts = append(starts, list.SrcRange.End.Byte-1)
+	starts = append(starts, closingBracket)
 	endsLine := func(s string) bool { return strings.HasSuffix(strings.TrimRight(s, " \t"), "\n") }
-	isMultiline := endsLine(text[:list.SrcRange.End.Byte-1])
-	// comma returns the separator after an element. Call it after removing that element from wanted.
-	comma := func() string {
-		if len(wanted) > 0 || isMultiline {
+	isMultiline := endsLine(text[:closingBracket])
+	commaBefore := func(following []cty.Value) string {
+		if len(following) > 0 || isMultiline {
 			return ","
 		}
 		return ""
 	}
+	unwritten := slices.Clone(wanted)
 	edited := text[list.SrcRange.Start.Byte:starts[0]]
 	for i, element := range list.Exprs {
-		own := text[starts[i]:element.Range().End.Byte]
+		elementText := text[starts[i]:element.Range().End.Byte]
 		before, after := cutComma(text[element.Range().End.Byte:starts[i+1]])
 		value, _ := element.Value(nil) // It is a literal.
-		if at := slices.IndexFunc(wanted, value.RawEquals); at >= 0 {
-			wanted = slices.Concat(wanted[:at], wanted[at+1:])
-			edited += own + before + comma() + after
+		if at := slices.IndexFunc(unwritten, value.RawEquals); at >= 0 {
+			unwritten = slices.Delete(unwritten, at, at+1)
+			edited += elementText + before + commaBefore(unwritten) + after
 			continue
 		}
 		// The element is removed, and the comments around it stay.
-		rest := commentsIn(own) + before + after
+		rest := commentsIn(elementText) + before + after
 		if endsLine(edited) { // Leave no empty line.
 			rest = strings.TrimPrefix(strings.TrimLeft(rest, " \t\r"), "\n")
 		}
 		edited += rest
 	}
-	for len(wanted) > 0 {
-		added := hclfile.ValueText(wanted[0])
-		wanted = wanted[1:]
-		edited += added + comma()
+	for i, value := range unwritten {
+		edited += hclfile.ValueText(value) + commaBefore(unwritten[i+1:])
 		if isMultiline {
 			edited += "\n"
 		}
@@ -335,7 +344,7 @@ func remove(text string, name, value hcl.Range) string {
 	if strings.HasSuffix(before, "\n") {
 		after = strings.TrimPrefix(after, "\n")
 	}
-	if strings.HasSuffix(before, "{\n") {
+	if strings.HasSuffix(before, "{\n") { // A block must not begin with empty lines.
 		after = strings.TrimLeft(after, "\r\n")
 	}
 	return before + after
@@ -353,7 +362,7 @@ func insertAttribute(text string, block *hclsyntax.Block, line string) string {
 			end = max(end, a.SrcRange.End.Byte)
 		}
 	}
-	if end == 0 {
+	if startsWithInnerBlock := end == 0; startsWithInnerBlock {
 		return insertFirst(text, block, line)
 	}
 	end += len(trailingComment.FindString(text[end:]))
@@ -376,8 +385,10 @@ func insert(text string, braces hcl.Range, line string) string {
 }
 
 // splitAtBraces cuts a text into three parts. The head ends after the opening brace and any comment
-// on its line. The tail begins with the closing brace. The content between them is empty or begins
-// with a line break, because a block on one line can have only one attribute.
+// on its line. The tail begins with the closing brace. The content is what lies between them.
+//
+// If the content starts on the line of the opening brace, as in { a = 1 }, a line break is put before it. The
+// callers add a line, and HCL allows only one attribute in a block on one line.
 func splitAtBraces(text string, braces hcl.Range) (head, content, tail string) {
 	start, end := braces.Start.Byte+1, braces.End.Byte-1
 	start += len(trailingComment.FindString(text[start:end]))

@@ -11,7 +11,7 @@ import (
 
 func TestEditsKeepTheLayoutOfABlock(t *testing.T) {
 	partitions := edit{path: "partitions", value: number(1)}
-	override := edit{on: "dev", path: "partitions", value: number(1)}
+	override := edit{onCluster: "dev", path: "partitions", value: number(1)}
 	clusters := edit{path: "clusters", value: stringList([]string{"dev"})}
 	rule := []state.ACL{{Resource: state.Resource{Kind: state.OnTopic, Name: "b"}, Operation: state.OpAlter, Host: state.Wildcard}}
 	const (
@@ -91,7 +91,7 @@ func TestNoEditLosesAComment(t *testing.T) {
 	edits := []edit{{path: "leaders.racks", value: null, inherited: true}}
 	for _, path := range []string{"partitions", "keyed", "config.a", "config.b", "config.c", "leaders.racks"} {
 		for _, on := range []string{"", "dev", "prod"} {
-			edits = append(edits, edit{on: on, path: path, value: null}, edit{on: on, path: path, value: number(7)})
+			edits = append(edits, edit{onCluster: on, path: path, value: null}, edit{onCluster: on, path: path, value: number(7)})
 		}
 	}
 	for _, racks := range [][]string{nil, {"r1"}, {"r2"}, {"r2", "r3"}, {"r3", "r4"}} {
@@ -118,7 +118,7 @@ func checkCommentsStay(t *testing.T, body string, edits []edit) {
 			}
 			for _, e := range edits {
 				if got, obstacle := e.applyTo(text); obstacle != nil || !isValid(got) || !strings.Contains(got, strings.TrimSpace(comment)) {
-					t.Fatalf("%s on %q turns\n%s\ninto\n%s\nwant a valid block with the comment", e.path, e.on, text, got)
+					t.Fatalf("%s on %q turns\n%s\ninto\n%s\nwant a valid block with the comment", e.path, e.onCluster, text, got)
 				}
 			}
 		}

@@ -101,7 +101,7 @@ func journalBlock() newBlock {
 }
 
 // configLiteral returns the value of a topic config as a person would write it: with a unit, or without
-// quotes, if that means the same.
+// quotes, if that means the same. Examples are "7d" for "604800000", and 2 for "2".
 func configLiteral(key, value string) cty.Value {
 	if short := topicconfig.WithUnit(key, value); short != value {
 		return cty.StringVal(short)

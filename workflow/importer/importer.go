@@ -33,16 +33,16 @@ type Options struct {
 	Internal bool
 	// Update writes live values into existing blocks, instead of adding blocks.
 	Update bool
-	// NewCluster is a cluster block to add. Addresses of live brokers are added to it until it has
-	// three. It is nil if the configuration already has the block, or needs none.
+	// NewCluster is a cluster block to add. It is nil if the configuration already has the block, or needs none.
+	// Import fills its bootstrap list up to three addresses with those of live brokers.
 	NewCluster *config.Cluster
 	// LocalJournal leaves out the journal block that a first cluster would otherwise get.
 	LocalJournal bool
 	// ClusterID is added to the existing block of the imported cluster, unless that block has a cluster_id.
 	// It can be "".
 	ClusterID string
-	// Separator splits topics into files by the part of their names before it. With "",
-	// they share one file.
+	// Separator splits topics into files by the prefixes of their names. With ".", the topic shop.orders goes into
+	// topics-shop.hcl. With "", all topics share one file.
 	Separator string
 }
 
@@ -127,8 +127,8 @@ func Import(dir string, inputs config.Options, s *state.Snapshot, o Options) (Re
 	}
 	im.defaultsBefore = im.desired().Defaults
 	for range maxChanges {
-		changed := im.runSteps(others)
-		if !changed {
+		needsAnotherRound := im.runSteps(others)
+		if !needsAnotherRound {
 			break
 		}
 	}
@@ -157,29 +157,32 @@ type importer struct {
 	notices []diag.Diagnostic
 }
 
-// runSteps is one round of the import. It runs the steps in order until one changes the draft, and reports
-// whether one did. A step therefore runs only if the steps before it have nothing left to do. Warnings are
+// runSteps is one round of the import. It runs the steps in order until one changes the draft, so a step runs
+// only if those before it have nothing left to do. It reports whether another round is needed. Warnings are
 // collected anew in each round, so the final ones have the line numbers of the final texts.
-func (im *importer) runSteps(others []*config.Desired) (changed bool) {
-	steps := []func(){im.addBlocks}
-	switch several := im.hasOtherClusters(); {
-	case several && im.options.Update:
+func (im *importer) runSteps(others []*config.Desired) (needsAnotherRound bool) {
+	var steps []func()
+	switch {
+	case im.hasOtherClusters() && im.options.Update:
 		steps = []func(){im.excludeBlocks, im.updateTopics, im.updatePrincipals, im.updateValues, im.addBlocks}
-	case several:
+	case im.hasOtherClusters():
 		steps = []func(){
 			im.excludeBlocks, im.updateTopics, im.updatePrincipals, im.updateValues, im.addBlocks,
 			im.turnOffPlacement, im.turnOffPolicies, func() { im.shortenOverrides(others) },
 		}
 	case im.options.Update:
 		steps = []func(){im.updateTopics, im.updatePrincipals, im.updateValues}
+	default:
+		steps = []func(){im.addBlocks}
 	}
 	steps = append(steps, func() { im.removeNeedlessNulls(others) })
 	im.warnings = diag.Set{}
 	before := im.loaded
 	for _, step := range steps {
 		step()
-		if im.loaded != before {
-			return im.loaded.Desired != nil // Desired is nil if the files have become too large, which result reports.
+		if hasChanged := im.loaded != before; hasChanged {
+			// Desired is nil if the files have become too large. The rounds then end, and im.result reports the error.
+			return im.loaded.Desired != nil
 		}
 	}
 	return false

@@ -46,7 +46,8 @@ func managedGrantees(d *config.Desired, s *state.Snapshot) map[config.Grantee]bo
 // up, so a block fits if the cluster has all of its ACLs. The cluster can have more.
 func (im *importer) principalDeclarations(d *config.Desired) (all []declaration) {
 	s := im.snapshot
-	isLive, isNeeded := lists.Set(s.ACLs()), lists.Set(withoutRedundant(s.ACLs()))
+	isLive := lists.Set(s.ACLs())
+	isNeeded := lists.Set(withoutRedundant(s.ACLs()))
 	hasNoAuthorizer := s.Access != nil && s.Access.Unreadable == "" && !s.Access.Authorizer
 	for _, p := range d.Principals {
 		found := declaration{at: p.Source}
@@ -69,9 +70,11 @@ func (im *importer) principalDeclarations(d *config.Desired) (all []declaration)
 // withoutRedundant returns the ACLs that no other ACL of the list implies.
 func withoutRedundant(acls []state.ACL) []state.ACL { return config.WithoutImplied(acls, acls) }
 
-// principalBlocks returns new blocks for the live ACLs that no block manages yet. It also covers the ACLs that
-// a plan would revoke because a block that other clusters share lacks them. It warns of the ACLs that it does
-// not import.
+// principalBlocks returns new blocks for the live ACLs that no block manages yet. It warns of the ACLs that it
+// does not import.
+//
+// A principal also gets a new block if its blocks lack some live ACLs, but are all shared with other clusters.
+// Shared blocks cannot be edited, and a plan would revoke these ACLs.
 func (im *importer) principalBlocks() (added []newBlock) {
 	if !im.checkACLs() {
 		return nil
@@ -88,13 +91,17 @@ func (im *importer) principalBlocks() (added []newBlock) {
 		if strings.HasSuffix(acl.Principal, ":*") {
 			folder.Team = "" // A team cannot declare a wildcard principal.
 		}
+		// An update adopts no further principals.
+		isNewInUpdate := im.options.Update && !im.managedBefore[g]
+		if !im.selectsAccess(folder.Team) || isNewInUpdate {
+			continue
+		}
 		line := fmt.Sprintf("%s: %s", acl.Principal, acl)
 		switch {
-		case !im.selectsAccess(folder.Team): // The options do not ask for this ACL.
-		case im.options.Update && !im.managedBefore[g]: // An update adopts no further principals.
 		case !config.CanDeclare(acl):
 			inexpressible = append(inexpressible, line)
-		case managed[g]: // A block manages the ACL already.
+		case managed[g]:
+			continue
 		case slices.Contains(own, acl.Principal):
 			ofBallast = append(ofBallast, line)
 		default:
@@ -103,10 +110,14 @@ func (im *importer) principalBlocks() (added []newBlock) {
 	}
 	for _, a := range d.Access(s.ACLs()) {
 		folder := config.Grantee{Principal: a.Principal, Team: a.Block.Folder}
-		if surplus := a.Surplus(); len(surplus) > 0 && a.IsAbsent {
+		surplus := a.Surplus()
+		if len(surplus) == 0 {
+			continue
+		}
+		if a.IsAbsent {
 			im.warn(a.Block.Source, "Not imported: the ACLs of absent principal "+phrase.Quote(a.Principal),
 				"To import them, remove its block.")
-		} else if len(surplus) > 0 && im.selectsAccess(a.Team) && im.unsharedBlockOf(a) == nil {
+		} else if im.selectsAccess(a.Team) && im.unsharedBlockOf(a) == nil {
 			blocks[folder] = state.SortedACLs(append(blocks[folder], surplus...))
 		}
 	}
@@ -114,8 +125,8 @@ func (im *importer) principalBlocks() (added []newBlock) {
 		write := func(body *hclwrite.Body) { writeACLs(body, withoutRedundant(blocks[g])) }
 		added = append(added, im.ownBlock(folderOf(g.Team)+"principals.hcl", "principal", g.Principal, nil, write))
 	}
-	im.listACLs(inexpressible, "with an unknown operation or resource, or a name that HCL would change")
-	im.listACLs(ofBallast, "that ballast itself may need")
+	im.warnNotImported(inexpressible, "with an unknown operation or resource, or a name that HCL would change")
+	im.warnNotImported(ofBallast, "that ballast itself may need")
 	return added
 }
 
@@ -144,7 +155,7 @@ func writeACLs(body *hclwrite.Body, acls []state.ACL) {
 	writeRules(body, rulesOf(withoutAttribute(acls)))
 }
 
-func (im *importer) listACLs(lines []string, which string) {
+func (im *importer) warnNotImported(lines []string, which string) {
 	if len(lines) > 0 {
 		im.warn(diag.Source{}, "Not imported: "+phrase.Count(len(lines), "ACL")+" "+which, strings.Join(lines, "\n"))
 	}
@@ -168,13 +179,14 @@ func (im *importer) updatePrincipals() {
 	if len(d.Principals) == 0 || !im.checkACLs() {
 		return
 	}
+	// Missing ACLs are declared, but not live. Surplus ACLs are live, but not declared.
 	var missing []state.ACL
 	surplus := map[*config.Principal][]state.ACL{}
 	for _, a := range d.Access(im.snapshot.ACLs()) {
 		if im.selectsAccess(a.Team) && !a.IsAbsent {
 			missing = append(missing, a.Missing()...)
-			// The missing ACLs are about to be removed from the blocks, so they no longer make live ACLs
-			// unnecessary.
+			// Surplus omits a live Describe if Read is declared. If that Read is about to be removed from its block,
+			// the Describe must count.
 			a.Declared = state.ACLsWithout(a.Declared, a.Missing())
 			if added := config.WithoutImplied(a.Surplus(), a.Live); len(added) > 0 {
 				p := im.unsharedBlockOf(a)
@@ -197,7 +209,8 @@ func (im *importer) updatePrincipals() {
 // it.
 func editsOf(p *config.Principal, missing, added []state.ACL) (edits []edit) {
 	subject := fmt.Sprintf("principal %q", p.Name)
-	inAttributes, inRules := p.ACLs[:len(p.ACLs)-p.InRules], p.ACLs[len(p.ACLs)-p.InRules:]
+	firstInRules := len(p.ACLs) - p.InRules
+	inAttributes, inRules := p.ACLs[:firstInRules], p.ACLs[firstInRules:]
 	live := append(state.ACLsWithout(inAttributes, missing), added...)
 	for _, activity := range config.Activities {
 		if names := namesIn(activity, live); !slices.Equal(names, namesIn(activity, inAttributes)) {

@@ -57,7 +57,8 @@ func (im *importer) topicDescriber() func(*state.Topic) *importedTopic {
 		}
 		if cluster.Hosted {
 			t.replicationFactor = s.HostedFactor(live)
-			t.readConfig(overrides, cmp.Or(t.replicationFactor, math.MaxInt))
+			highestMinISR := cmp.Or(t.replicationFactor, math.MaxInt) // An unknown factor sets no limit.
+			t.readConfig(overrides, highestMinISR)
 		} else {
 			fewestReplicas := t.readReplicas(live, racks)
 			t.readConfig(overrides, fewestReplicas)
@@ -73,12 +74,13 @@ func (im *importer) topicDeclarations(d *config.Desired) (all []declaration) {
 	for _, t := range d.Topics {
 		found := declaration{at: t.Source, keys: []string{"topic " + t.Name}}
 		_, isUnread := s.FindUnread(state.PartTopic, t.Name)
+		mayExistUnseen := isUnread || s.IsUnread(state.PartTopicList)
 		switch {
 		case !im.selects(t.Name):
 			found.fit = unknownFit
 		case s.Topic(t.Name) != nil:
 			found.fit = fits
-		case !im.options.Update && !isUnread && !s.IsUnread(state.PartTopicList):
+		case !im.options.Update && !mayExistUnseen:
 			found.fit = doesNotFit
 		}
 		all = append(all, found)
@@ -101,9 +103,11 @@ func (t *importedTopic) readReplicas(live *state.Topic, racks racks) int {
 		t.note("Its partitions have %d to %d replicas. Set replication_factor to change that.", fewest, t.replicationFactor)
 		t.replicationFactor = 0
 	}
+	if len(racks.live) == 0 {
+		return fewest
+	}
 	uneven := racks.uneven(live)
 	switch {
-	case len(racks.live) == 0:
 	case racks.missing:
 		t.spread = config.SpreadKeep
 	case len(uneven) > 0:
@@ -127,8 +131,10 @@ func (t *importedTopic) readConfig(overrides map[string]string, replicas int) {
 		t.note("Its configs could not be read.")
 	}
 	for _, key := range slices.Sorted(maps.Keys(overrides)) {
+		if topicconfig.IsForeignKey(key, nil) {
+			continue // Plans leave such a key alone anyway.
+		}
 		switch value := overrides[key]; {
-		case topicconfig.IsForeignKey(key, nil):
 		case !topicconfig.IsClean(key, value):
 			t.note("ballast does not manage %s: Kafka %s does not have it, or not with this value.",
 				key, topicconfig.KafkaVersion)
@@ -145,8 +151,8 @@ func (t *importedTopic) readConfig(overrides map[string]string, replicas int) {
 
 // racks describes the racks of a cluster.
 type racks struct {
-	// The field of maps each broker to its rack, or to "" if it has none.
-	of map[state.BrokerID]string
+	// byBroker maps each broker to its rack, or to "" if it has none.
+	byBroker map[state.BrokerID]string
 	// live has the racks that have a live broker.
 	live map[string]bool
 	// missing means that at least one live broker has no rack.
@@ -155,9 +161,9 @@ type racks struct {
 }
 
 func racksOf(s *state.Snapshot, sites config.Sites) racks {
-	r := racks{of: map[state.BrokerID]string{}, live: map[string]bool{}, sites: sites}
+	r := racks{byBroker: map[state.BrokerID]string{}, live: map[string]bool{}, sites: sites}
 	for _, b := range s.Brokers {
-		r.of[b.ID] = b.Rack
+		r.byBroker[b.ID] = b.Rack
 		if b.Alive {
 			r.live[b.Rack] = true
 		}
@@ -173,7 +179,7 @@ func (r racks) uneven(t *state.Topic) []int32 {
 		return nil
 	}
 	var out []int32
-	rackOf := func(id state.BrokerID) string { return r.of[id] }
+	rackOf := func(id state.BrokerID) string { return r.byBroker[id] }
 	for i := range t.Partitions {
 		if !state.IsEvenSpread(lists.Map(t.Partitions[i].Target(), rackOf), r.live, r.sites.Of) {
 			out = append(out, t.Partitions[i].ID)
@@ -205,7 +211,7 @@ func (t *importedTopic) attributes(d *config.Desired) map[string]cty.Value {
 	setUnlessDefault("partitions", number(t.partitions), t.partitions == defaults.Partitions)
 	setUnlessDefault("replication_factor", number(t.replicationFactor), t.replicationFactor == defaults.ReplicationFactor)
 	// The cluster does not show whether a topic is keyed. Inheriting the default is harmless, since it moves
-	// no data.
+	// no data. If the defaults disagree, the block states keyed = true.
 	const inheritsKeyed = true
 	setUnlessDefault("keyed", cty.True, inheritsKeyed)
 	for key, value := range t.config {
@@ -234,12 +240,15 @@ var attributeOrder = []string{
 }
 
 // attributeRank returns the place in attributeOrder of a path as in config.Topic.Lines.
-func attributeRank(path string) int {
-	name, _, _ := strings.Cut(path, ".")
+func attributeRank(path string) int { return slices.Index(attributeOrder, attributeOf(path)) }
+
+// attributeOf returns the attribute or inner block that holds a path, such as "config" for "config.retention.ms".
+func attributeOf(path string) string {
 	if path == minISRPath {
-		name = "min_insync_replicas"
+		return "min_insync_replicas"
 	}
-	return slices.Index(attributeOrder, name)
+	name, _, _ := strings.Cut(path, ".")
+	return name
 }
 
 // writeAttributes writes the values that importedTopic.attributes returns into the body of a block.

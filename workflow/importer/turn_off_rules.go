@@ -30,13 +30,15 @@ func (im *importer) turnOffPlacement() {
 	// The edits are grouped by block and keyed by path, because all topics of a for_each must get the same
 	// edits.
 	byBlock := map[diag.Source]map[string]edit{}
-	var ofUndeclared []*block
+	var blocksForUndeclared []*block
 	var losingRules []*config.Topic
 	conflicts := im.placementConflicts()
 	for _, name := range slices.Sorted(maps.Keys(conflicts)) {
 		live, want := im.snapshot.Topic(name), d.Topic(name)
+		if live == nil {
+			continue
+		}
 		switch {
-		case live == nil:
 		case want != nil && im.selects(name):
 			if byBlock[want.Source] == nil {
 				byBlock[want.Source] = map[string]edit{}
@@ -51,20 +53,30 @@ func (im *importer) turnOffPlacement() {
 				}
 			}
 		case want == nil && im.isAddingCluster():
-			if rules, _ := d.UndeclaredRules(name); rules != nil && !slices.Contains(ofUndeclared, im.blockAt(rules.Source)) {
-				ofUndeclared = append(ofUndeclared, im.blockAt(rules.Source))
+			rules, _ := d.UndeclaredRules(name)
+			if rules == nil {
+				continue
+			}
+			if b := im.blockAt(rules.Source); !slices.Contains(blocksForUndeclared, b) {
+				blocksForUndeclared = append(blocksForUndeclared, b)
 			}
 		}
 	}
-	if len(ofUndeclared) > 0 {
-		im.spareUndeclaredTopics(ofUndeclared)
+	if len(blocksForUndeclared) > 0 {
+		im.spareUndeclaredTopics(blocksForUndeclared)
 		return
 	}
 	im.editTopics(func(t *config.Topic) []edit {
 		byPath := func(a, b edit) int { return strings.Compare(a.path, b.path) }
 		return slices.SortedFunc(maps.Values(byBlock[t.Source]), byPath)
 	})
-	for _, before := range losingRules {
+	im.noteLostRules(losingRules)
+}
+
+// noteLostRules adds to im.withoutRules the topics whose rules an edit has changed. The argument has topics as
+// they were before the edit.
+func (im *importer) noteLostRules(topics []*config.Topic) {
+	for _, before := range topics {
 		after := im.desired().Topic(before.Name)
 		// A rule that is an expression stays as it is, and already has a warning.
 		keptRules := after != nil &&
@@ -76,14 +88,14 @@ func (im *importer) turnOffPlacement() {
 	}
 }
 
-// conflict says how far a topic is from its rules for placement.
+// conflict says how far a topic is from its rules for placement. A higher value is further away.
 type conflict int
 
 const (
-	// otherLeaders means that the replicas are on the right brokers, and only the leaders would change.
-	otherLeaders conflict = iota + 1
-	// otherReplicas means that replicas would move, or that the rules cannot be met.
-	otherReplicas
+	// leadersDiffer means that the replicas are on the right brokers, and only the leaders would change.
+	leadersDiffer conflict = iota + 1
+	// replicasDiffer means that replicas would move, or that the rules cannot be met.
+	replicasDiffer
 )
 
 // placementConflicts returns the topics that a plan would move or refuse because of their own rules.
@@ -98,15 +110,16 @@ func (im *importer) placementConflicts() map[string]conflict {
 	conflicts := map[string]conflict{}
 	for e := range p.Edits() {
 		if e.Assignment != nil && slices.Contains(e.Causes, plans.TopicAddress(e.Topic())) {
-			conflicts[e.Topic()] = max(conflicts[e.Topic()], otherLeaders)
+			ofEdit := leadersDiffer
 			if e.Copies > 0 {
-				conflicts[e.Topic()] = otherReplicas
+				ofEdit = replicasDiffer
 			}
+			conflicts[e.Topic()] = max(conflicts[e.Topic()], ofEdit)
 		}
 	}
 	for _, d := range p.Diagnostics {
 		if d.Severity == diag.SeverityError && d.Topic != "" {
-			conflicts[d.Topic] = otherReplicas
+			conflicts[d.Topic] = replicasDiffer
 		}
 	}
 	return conflicts
@@ -126,7 +139,7 @@ func placementEdits(want *config.Topic, spread config.RackSpread, c conflict) (e
 			add(path, null)
 		}
 	}
-	if c == otherLeaders && len(edits) > 0 {
+	if c == leadersDiffer && len(edits) > 0 {
 		return edits
 	}
 	for _, path := range paths {
@@ -135,11 +148,13 @@ func placementEdits(want *config.Topic, spread config.RackSpread, c conflict) (e
 		}
 	}
 	declared := want.Replicas.RackSpread
-	switch {
-	case declared == spread || declared == config.SpreadKeep || declared == config.SpreadNone:
-	case spread == config.SpreadDefault:
+	movesNoReplica := declared == config.SpreadKeep || declared == config.SpreadNone
+	if declared == spread || movesNoReplica {
+		return edits
+	}
+	if spread == config.SpreadDefault {
 		add(spreadPath, null)
-	default:
+	} else {
 		add(spreadPath, cty.StringVal(string(spread)))
 	}
 	return edits
@@ -185,7 +200,8 @@ func (im *importer) turnOffPolicies() {
 		if _, seen := edits[b]; seen || b == nil || b.Type != "policy" {
 			continue
 		}
-		// A plan only warns of existing topics that fail, but the policy would refuse new ones like them.
+		// If an existing topic fails a policy, the plan has only a warning. That warning counts if the policy's
+		// severity is "error", because the policy would refuse a new topic with the same settings.
 		isEnforced := d.Code == "policy" && im.desired().Policy(b.label()).Severity == diag.SeverityError
 		if d.Severity != diag.SeverityError && !isEnforced {
 			continue

@@ -42,7 +42,7 @@ func (im *importer) editTopics(editsOf func(*config.Topic) []edit) {
 	}
 	before := im.loaded
 	im.editDefaults(byTopic)
-	if im.loaded != before {
+	if hasEditedDefaults := im.loaded != before; hasEditedDefaults {
 		return
 	}
 	edits := map[*block][]edit{}
@@ -67,7 +67,7 @@ func (im *importer) editTopics(editsOf func(*config.Topic) []edit) {
 }
 
 // forCluster directs each edit to the line that sets the value for the imported cluster. If other clusters
-// use that line too, the edit goes into the cluster's on block.
+// use that line too, the edit goes into the cluster's "on" block.
 func (im *importer) forCluster(b *block, edits []edit) []edit {
 	if len(edits) == 0 {
 		return nil
@@ -82,10 +82,10 @@ func (im *importer) forCluster(b *block, edits []edit) []edit {
 	hidesConfigs := overrides[own]["config"] != nil || overrides[own]["ignore_config"] != nil
 	edits = slices.Clone(edits)
 	for i, e := range edits {
-		users := lists.Filter(clusters, func(name string) bool { return overrides[name][e.path] == nil })
-		isOwnLine := stated[e.path] != nil && slices.Equal(users, []string{own}) && !hidesConfigs
+		clustersUsingLine := lists.Filter(clusters, func(name string) bool { return overrides[name][e.path] == nil })
+		isOwnLine := stated[e.path] != nil && slices.Equal(clustersUsingLine, []string{own}) && !hidesConfigs
 		if !isOwnLine || !e.isPossibleIn(b.text) {
-			edits[i].on = own
+			edits[i].onCluster = own
 		}
 	}
 	slices.SortStableFunc(edits, func(a, b edit) int { return attributeRank(a.path) - attributeRank(b.path) })
@@ -112,16 +112,17 @@ func (im *importer) topicEdits(want *config.Topic, live *importedTopic) []edit {
 	if want.Partitions != 0 && want.Partitions != live.partitions {
 		add("partitions", number(live.partitions))
 	}
-	switch {
-	case want.ReplicationFactor == 0 || want.ReplicationFactor == live.replicationFactor:
-	case live.replicationFactor == 0 && !im.options.Update:
-		add("replication_factor", null)
-	case live.replicationFactor == 0 && d.Cluster.Hosted: // The cluster does not show the replication factor.
-	case live.replicationFactor == 0:
-		im.warn(want.At("replication_factor"), "Cannot update replication_factor of "+subject,
-			"Its partitions have different numbers of replicas. Apply the declared one, or change it by hand.")
-	default:
-		add("replication_factor", number(live.replicationFactor))
+	if want.ReplicationFactor != 0 && want.ReplicationFactor != live.replicationFactor {
+		canDeclare := live.replicationFactor != 0
+		switch {
+		case canDeclare:
+			add("replication_factor", number(live.replicationFactor))
+		case !im.options.Update:
+			add("replication_factor", null)
+		case !d.Cluster.Hosted: // In a hosted cluster, the factor is only unknown, which needs no warning.
+			im.warn(want.At("replication_factor"), "Cannot update replication_factor of "+subject,
+				"Its partitions have different numbers of replicas. Apply the declared one, or change it by hand.")
+		}
 	}
 	all := maps.Clone(live.config)
 	maps.Copy(all, want.Config)
@@ -129,32 +130,40 @@ func (im *importer) topicEdits(want *config.Topic, live *importedTopic) []edit {
 		declared, isDeclared := want.Config[key]
 		value, isSet := live.config[key]
 		switch {
-		case wildcard.MatchAny(live.ignored, key): // The live value cannot be declared.
+		case wildcard.MatchAny(live.ignored, key):
+			continue // The live value cannot be declared.
 		case topicconfig.IsVendorKey(key):
 			if !im.options.Update && live.overrides[key] != declared {
 				add("config."+key, null)
 			}
-		case !isDeclared && wildcard.MatchAny(want.IgnoreConfig, key): // The block leaves this config alone.
+		case !isDeclared && wildcard.MatchAny(want.IgnoreConfig, key):
+			continue // The block leaves this config alone.
 		case !isSet:
 			add("config."+key, null)
 		case !isDeclared || !topicconfig.SameValue(key, declared, value):
 			add("config."+key, configLiteral(key, value))
 		}
 	}
-	// These are the configs that cannot be declared, but that the block still manages.
-	managed := lists.Filter(live.ignored, func(glob string) bool {
-		isDeclared := func(key string) bool { return wildcard.Match(glob, key) }
-		matchesDeclaredKey := slices.ContainsFunc(slices.Collect(maps.Keys(want.Config)), isDeclared)
-		return matchesDeclaredKey || !wildcard.MatchAny(want.IgnoreConfig, glob)
-	})
-	switch {
-	case len(managed) == 0:
-	case im.options.Update:
+	stillManaged := lists.Filter(live.ignored, func(glob string) bool { return managesConfig(want, glob) })
+	if len(stillManaged) == 0 {
+		return edits
+	}
+	if im.options.Update {
 		im.warn(want.Source, "Cannot update all configs of "+subject,
-			"These are unreadable, unknown or invalid: "+strings.Join(managed, ", ")+". "+
+			"These are unreadable, unknown or invalid: "+strings.Join(stillManaged, ", ")+". "+
 				"To keep them, add them to ignore_config.")
-	default:
-		add("ignore_config", stringList(lists.SortedUnique(slices.Concat(want.IgnoreConfig, managed))))
+	} else {
+		add("ignore_config", stringList(lists.SortedUnique(slices.Concat(want.IgnoreConfig, stillManaged))))
 	}
 	return edits
+}
+
+// managesConfig reports whether a plan can change a config of a topic. The glob is a key, or "*" for any key.
+func managesConfig(t *config.Topic, glob string) bool {
+	for key := range t.Config {
+		if wildcard.Match(glob, key) {
+			return true
+		}
+	}
+	return !wildcard.MatchAny(t.IgnoreConfig, glob)
 }

@@ -100,7 +100,8 @@ func (im *importer) valueBlocks() (added []newBlock) {
 	d, s := im.desired(), im.snapshot
 	for _, kind := range state.ValueKinds {
 		set, entities := s.Values[kind.Block], s.Entities(kind)
-		if set != nil && set.Unreadable != "" && !set.NotOffered && !d.Cluster.Hosted {
+		hasReadFailed := set != nil && set.Unreadable != "" && !set.NotOffered
+		if hasReadFailed && !d.Cluster.Hosted {
 			im.warn(diag.Source{}, "The "+kind.Noun+" could not be read, and are left out", set.Unreadable)
 		}
 		if kind.IsSingle && set.IsKnown() {
@@ -111,15 +112,17 @@ func (im *importer) valueBlocks() (added []newBlock) {
 			}
 		}
 		for _, e := range entities {
+			hasBlock := d.ValueBlock(e) != nil
+			isOfAbsentPrincipal := d.AbsentPrincipal(e.Principal()) != nil
+			isNewInUpdate := im.options.Update && !im.declaredBefore[e] // An update adopts no further entities.
+			if hasBlock || isOfAbsentPrincipal || isNewInUpdate {
+				continue
+			}
 			live, _ := s.ValuesOf(e)
 			isInvalid := func(key string) bool { return !config.CanDeclareValue(e, key, live[key]) }
-			switch {
-			case d.ValueBlock(e) != nil: // The entity has a block already.
-			case d.AbsentPrincipal(e.Principal()) != nil: // Its principal is declared absent.
-			case im.options.Update && !im.declaredBefore[e]: // An update adopts no further entities.
-			case slices.ContainsFunc(slices.Collect(maps.Keys(live)), isInvalid):
+			if slices.ContainsFunc(slices.Collect(maps.Keys(live)), isInvalid) {
 				im.warn(diag.Source{}, "Not imported: "+e.Words(), "No block can have its name or its values.")
-			default:
+			} else {
 				file := strings.ReplaceAll(kind.Noun, " ", "-") + ".hcl"
 				write := func(body *hclwrite.Body) { writeValues(body, e, live) }
 				added = append(added, im.ownBlock(file, kind.Block, e.Name, nil, write))
@@ -159,9 +162,10 @@ func valueLiteral(key *state.ValueKey, value string) cty.Value {
 	case key.Topic != "":
 		return configLiteral(key.Topic, value)
 	case key.Unit == state.BytesPerSecond && isFiniteAndPositive:
-		return cty.StringVal(units.FormatBytes(n, math.MaxInt64) + "/s")
+		const neverOmitUnit = math.MaxInt64
+		return cty.StringVal(units.FormatBytes(n, neverOmitUnit) + "/s")
 	case key.Unit == state.Milliseconds:
-		return configLiteral(state.RetentionMs, value)
+		return configLiteral(state.RetentionMs, value) // Any topic config with this unit would do.
 	case key.Unit == state.Bytes:
 		return configLiteral(state.RetentionBytes, value)
 	}
