@@ -346,14 +346,16 @@ func (l *loader) evaluateInput(v *variable, in *input, defaultValue cty.Value) c
 		l.reportBudget(at)
 		return cty.DynamicVal
 	}
-	if err == nil {
+	wasEvaluated := err == nil
+	if wasEvaluated {
 		value, err = convert.Convert(v.withAttributeDefaults(value), wanted)
 	}
 	if err == nil {
 		return value
 	}
 	detail := fmt.Sprintf("The value from %s must have type %s", in.from, typeexpr.TypeString(wanted))
-	if !v.sensitive && !wanted.IsPrimitiveType() {
+	onlyRepeatsType := wasEvaluated && wanted.IsPrimitiveType() // For example, err is "a number is required".
+	if !v.sensitive && !onlyRepeatsType {
 		detail += ": " + err.Error()
 	}
 	detail = strings.TrimSuffix(detail, ".") + "."

@@ -226,3 +226,18 @@ func TestWhichValueAVariableGetsAndWhoSeesIt(t *testing.T) {
 		}
 	}
 }
+
+func TestADefaultThatCannotBeEvaluatedShowsWhyUnlessItIsSensitive(t *testing.T) {
+	const block = "variable \"env\" {\n type = string\n default = lower(\"DEV\")\n sensitive = %t\n}\n"
+	for _, sensitive := range []bool{false, true} {
+		l := Load(write(t, "main.hcl", fmt.Sprintf(block, sensitive)), Options{})
+		if len(l.Diagnostics) != 1 {
+			t.Fatalf("with sensitive = %t, got\n%s\nwant one error", sensitive, printed(t, l))
+		}
+		detail := l.Diagnostics[0].Detail
+		wantsCause := !sensitive
+		if strings.Contains(detail, "Functions may not be called here") != wantsCause {
+			t.Errorf("with sensitive = %t, the error says %q; want the cause only if not sensitive", sensitive, detail)
+		}
+	}
+}
