@@ -414,3 +414,12 @@ func TestWhereTheClusterBlockLooksForAFile(t *testing.T) {
 		}
 	}
 }
+
+func TestAReviewShowsTheValueOfPlaceReplicas(t *testing.T) {
+	base := Load(write(t, "main.hcl", `cluster "prod" {}`), Options{})
+	head := Load(write(t, "main.hcl", `cluster "prod" { place_replicas = false }`), Options{})
+	changes := ChangedBlocks(base, head)
+	if len(changes) != 1 || !strings.Contains(changes[0].After, "place_replicas = false") {
+		t.Errorf("the review shows %q, want one block with place_replicas = false", changes)
+	}
+}

@@ -122,7 +122,8 @@ func (l *loader) describeBody(header string, body *hclsyntax.Body, indent string
 
 // publicAttributes are the attributes of the cluster block that are neither secrets nor files.
 var publicAttributes = []string{
-	"bootstrap", "cluster_id", "mechanism", "username", "principal", "service_name", "region", "server_name",
+	"bootstrap", "cluster_id", "place_replicas",
+	"mechanism", "username", "principal", "service_name", "region", "server_name",
 }
 
 // maxShownPath is the longest path that a review shows. A longer one could be a key that was pasted by
