@@ -2,6 +2,7 @@ package importer
 
 import (
 	"bytes"
+	"math"
 	"net"
 	"regexp"
 	"slices"
@@ -119,7 +120,9 @@ func literalOfType(t state.ConfigType, value string) cty.Value {
 	case t == state.TypeBoolean && (value == "true" || value == "false"):
 		return cty.BoolVal(value == "true")
 	case t == state.TypeDouble:
-		if f, err := strconv.ParseFloat(value, 64); err == nil && strconv.FormatFloat(f, 'f', -1, 64) == value {
+		f, err := strconv.ParseFloat(value, 64)
+		isFinite := err == nil && !math.IsNaN(f) && !math.IsInf(f, 0)
+		if isFinite && strconv.FormatFloat(f, 'f', -1, 64) == value {
 			return cty.MustParseNumberVal(value)
 		}
 	}
