@@ -136,26 +136,28 @@ func (o *stepBuilder) addGrants(changes []AccessChange) {
 // drain ends. To keep waits_for short, only the first revocation waits for the earlier steps, and
 // the other revocations wait for the first.
 func (o *stepBuilder) addRevocations(changes []AccessChange) {
-	var after []int
+	var waitsFor []int
 	for _, s := range o.steps {
 		isQuick := slices.Contains([]Kind{CreateTopic, SetConfig, AddPartitions, DeleteTopic}, s.Kind)
 		if s.Kind == Grant || (isQuick && len(s.WaitsFor) == 0) {
-			after = append(after, s.ID)
+			waitsFor = append(waitsFor, s.ID)
 		}
 	}
-	first := len(o.steps) + 1
+	firstRevocationID := len(o.steps) + 1
+	revoke := func(g config.Grantee, acls []state.ACL, earlier []Step) {
+		o.add(aclStep(Revoke, g, acls, earlier), waitsFor...)
+		waitsFor = []int{firstRevocationID}
+	}
 	grants := o.stepsOf(Grant)
 	for _, c := range changes {
 		if allowed, _ := SplitDenials(c.Revocations); allowed != nil {
-			o.add(aclStep(Revoke, c.Grantee, allowed, grants), after...)
-			after = []int{first}
+			revoke(c.Grantee, allowed, grants)
 		}
 	}
 	earlier := slices.Concat(grants, o.stepsOf(Revoke))
 	for _, c := range changes {
 		if _, denied := SplitDenials(c.Revocations); denied != nil {
-			o.add(aclStep(Revoke, c.Grantee, denied, earlier), after...)
-			after = []int{first}
+			revoke(c.Grantee, denied, earlier)
 		}
 	}
 }

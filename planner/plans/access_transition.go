@@ -34,8 +34,9 @@ type AccessTransition struct {
 
 	plan *Plan
 	live *state.Snapshot
-	// changed has the ACLs that the plan grants or revokes, and changeOf has the change of each.
-	changed  *state.Authorizer
+	// changed has the ACLs that the plan grants or revokes. It only serves to look them up by resource.
+	changed *state.Authorizer
+	// changeOf has the change that grants or revokes each ACL.
 	changeOf map[state.ACL]*AccessChange
 	// showsUnprotected is true if ballast can see a topic that has no ACL.
 	showsUnprotected bool
@@ -60,9 +61,14 @@ func NewAccessTransition(p *Plan, live *state.Snapshot) *AccessTransition {
 	all := resourcesOf(p, live)
 	t.Resources = lists.Filter(all, func(r state.Resource) bool { return len(t.changed.On(r)) > 0 })
 	for _, r := range all {
-		if len(t.Before.On(r)) == 0 {
-			t.showsUnprotected = t.showsUnprotected || (r.Kind == state.OnTopic && live.Topic(r.Name) != nil)
-			t.SeemsOpen = t.SeemsOpen || (r.Name != p.Journal.Topic && hasClients(live, r))
+		if hasACL := len(t.Before.On(r)) > 0; hasACL {
+			continue
+		}
+		if r.Kind == state.OnTopic && live.Topic(r.Name) != nil {
+			t.showsUnprotected = true
+		}
+		if !t.SeemsOpen && r.Name != p.Journal.Topic {
+			t.SeemsOpen = hasClients(live, r)
 		}
 	}
 	return t
@@ -106,9 +112,10 @@ type lostRight struct {
 	cause state.ACL
 }
 
-// lostRights returns the given operations that a principal loses on a resource, once for each host and cause. The first
-// ACL of a resource removes a right only if isOpen is true, or if it denies that right. The loss of the last ACL always
-// counts, because it is never certain that the cluster is open by default.
+// lostRights returns those of the operations that a principal loses on a resource, once for each host and cause.
+//
+// The argument isOpen says to assume that everyone can use a resource without ACLs. Any first ACL then ends that
+// access. Revoking a resource's last ACL counts as a loss even then, because the assumption may be wrong.
 func (t *AccessTransition) lostRights(
 	principal string, r state.Resource, isOpen bool, operations ...state.Operation,
 ) (lost []lostRight) {
@@ -125,7 +132,8 @@ func (t *AccessTransition) lostRights(
 			endsOpenAccess := was == state.Unprotected && isOpen
 			for _, acl := range changed {
 				isNew := slices.Contains(after, acl)
-				restricts := acl.Deny == isNew // A DENY is added, or an ALLOW is revoked.
+				addsDeny, revokesAllow := acl.Deny && isNew, !acl.Deny && !isNew
+				restricts := addsDeny || revokesAllow
 				if (restricts && acl.Matches(try)) || endsOpenAccess {
 					lost = append(lost, lostRight{Attempt: try, resource: r, cause: acl})
 				}

@@ -138,26 +138,27 @@ type Assignment struct {
 	// that a broker block or the balance block causes. The topic's own block causes all other copies. If
 	// nothing is copied, Causes has at most one address.
 	Causes []Address `json:"causes,omitempty"`
-	// Interim is set if the leader must change at once, without waiting for a copy. It is Before in another order, and
-	// begins with a replica that is in sync. A demote step submits it and elects that replica.
+	// Interim is Before in another order, with an in-sync replica first. It is set if the leader must change at once,
+	// without waiting for a copy. For [1 2 3] -> [2 3 4], a demote step can submit [2 3 1] and elect broker 2.
 	Interim []state.BrokerID `json:"interim,omitempty"`
 	// Handover means that Interim only shortens the run: the new leader sends the copy, instead of a broker
 	// that has too much to send.
 	Handover bool `json:"handover,omitempty"`
-	// FirstStage is set if the partition refuses writes, and needs only some of its copies to accept them again. Apply
-	// moves it to these replicas first. The list is as long as Before, because old replicas stay in place of the later
-	// copies. So the partition keeps its replication factor if the run ends between the stages.
+	// FirstStage is a list between Before and After, to which apply moves the partition first. It is set if the
+	// partition refuses writes, and only some of the copies are needed to restore them. For [1 2 3] -> [1 4 5], it
+	// can be [1 4 3]. Broker 3 stays for now, so the replication factor is kept if the run ends between the stages.
 	FirstStage []state.BrokerID `json:"first_stage,omitempty"`
-	// Origin is set if apply cancels its own running move to Before, instead of waiting for it. It has the
-	// replicas from before that move, from which the new move starts.
+	// Origin has the replicas from before ballast's own running move. It is set if apply cancels that move
+	// (Origin -> Before) instead of waiting for it. The new move is then Origin -> After.
 	Origin []state.BrokerID `json:"origin,omitempty"`
 	// Retargets is true if apply submits After while its own move to Before still runs. Copied data is then kept.
 	Retargets bool `json:"retargets,omitempty"`
 	// DiskFullIn is set if the move starts early, to free space on a disk that would fill during the run. It
 	// is the time in seconds that this disk had left when the plan was made.
 	DiskFullIn int64 `json:"disk_full_in_seconds,omitempty"`
-	// DiskTurn is set if a receiver lacks the space to start all of its copies at once. It counts from 1. A copy
-	// takes no space that a waiting move with a lower number needs.
+	// DiskTurn is the move's position in the queue for disk space, counted from 1. It is set only if a receiving
+	// broker lacks the space to start all of its copies at once. The move with turn 2 can start before the one with
+	// turn 1, but only if enough space remains for turn 1.
 	DiskTurn int `json:"disk_turn,omitempty"`
 }
 
@@ -228,7 +229,9 @@ func (a *Assignment) ChargedTo(topic string) []Address {
 }
 
 func (a *Assignment) chargedTo(topic Address) []Address {
-	causes := slices.Repeat([]Address{topic}, max(1, a.Copies(), len(a.Causes)))
+	// The result is a.Causes, padded with the topic's address.
+	length := max(1, a.Copies(), len(a.Causes))
+	causes := slices.Repeat([]Address{topic}, length)
 	copy(causes, a.Causes)
 	return causes
 }

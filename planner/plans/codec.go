@@ -111,7 +111,7 @@ func checkNotEdited(p *Plan) error {
 // writeUpToChecksum writes the document up to the value of its last field, which is the checksum.
 // It returns the checksum of what it wrote. It streams the text, since a document can have 100 MB.
 func writeUpToChecksum(w io.Writer, p *Plan) (checksum string, err error) {
-	const emptyEnd = `""}`
+	const emptyEnd = `""}` // A document without a checksum ends like this.
 	doc := *p
 	doc.Checksum = ""
 	// One goroutine encodes the plan into the pipe, while this one hashes and writes the text.
@@ -138,9 +138,11 @@ const chunkBytes = 256 << 10
 func copyAllBut(w io.Writer, r io.Reader, n int) error {
 	in := bufio.NewReaderSize(r, chunkBytes+n)
 	for {
-		if _, err := in.Peek(n + 1); err == io.EOF {
-			return nil
-		} else if err != nil {
+		_, err := in.Peek(n + 1)
+		if err == io.EOF {
+			return nil // At most n bytes are left.
+		}
+		if err != nil {
 			return err
 		}
 		// Peek and Discard cannot fail for bytes that are already buffered.

@@ -56,7 +56,8 @@ func (c *ConfigChange) Words() string {
 		return ConfigWords(c.Name, *value)
 	}
 	before, after := words(c.Before), words(c.After)
-	if before == after && c.Before != nil && c.After != nil && *c.Before != *c.After {
+	valuesDiffer := c.Before != nil && c.After != nil && *c.Before != *c.After
+	if valuesDiffer && before == after {
 		before, after = *c.Before, *c.After // Rounding would hide the change.
 	}
 	return fmt.Sprintf("%s changes from %s to %s", c.Name, before, after)

@@ -88,11 +88,13 @@ func UnconsentedLosses(c *Change, live *state.Snapshot) []string {
 	for i := range pending {
 		shown := &pending[i]
 		now := transition.Describe(shown.Name)
-		if !now.LosesData() || (c.AllowDataLoss && shown.Loss.covers(now.Loss)) {
+		planShowsLoss := shown.Loss.covers(now.Loss)
+		hasConsent := c.AllowDataLoss && planShowsLoss
+		if !now.LosesData() || hasConsent {
 			continue
 		}
 		sentence := fmt.Sprintf("topic %q loses %s: %s", c.Topic, now.DataLoss, now.Words())
-		if !shown.Loss.covers(now.Loss) {
+		if !planShowsLoss {
 			sentence += ", which the plan does not show"
 		}
 		out = append(out, sentence)

@@ -70,10 +70,11 @@ func (c *Change) checkAssignments() error {
 			return fmt.Errorf("the first stage of partition %d is not a part of its move", a.Partition)
 		case a.Origin != nil && (isNew || state.SameSet(a.Before, a.After)):
 			return fmt.Errorf("partition %d cancels a move without replacing it", a.Partition)
-		case isNew && int(a.Partition) == next:
-			next++
-		case isNew, c.Action != Update:
+		case isNew && int(a.Partition) != next, !isNew && c.Action != Update:
 			return fmt.Errorf("partition %d does not match its number of partitions", a.Partition)
+		}
+		if isNew {
+			next++
 		}
 		previous = a.Partition
 	}

@@ -99,17 +99,17 @@ var limitRules = map[string]LossRule{
 }
 
 // beyondLimit returns the records that exceed the new value of a limit such as retention.ms. The argument
-// from is the limit that was in effect before, or math.MaxInt64 if there was none.
+// from is the limit that was in effect before, or noLimit.
 func (t ConfigTransition) beyondLimit(key string, from int64) RecordLoss {
 	value, known := t.After(key)
 	if !known {
 		return RecordLoss{{Rule: LossUnknown}}
 	}
 	lost := LostRecords{Rule: limitRules[key], To: ParseLimit(value)}
-	if lost.To == math.MaxInt64 {
+	if lost.To == noLimit {
 		return nil
 	}
-	if from != math.MaxInt64 {
+	if from != noLimit {
 		lost.From = &from
 	}
 	return RecordLoss{lost}
@@ -126,11 +126,11 @@ func (t ConfigTransition) lostToNewPolicy() (loss RecordLoss) {
 		return RecordLoss{{Rule: LossUnknown}}
 	}
 	if gains("delete") {
-		const noLimit = math.MaxInt64 // Retention had no effect without "delete".
+		// Retention had no effect without "delete".
 		loss = append(t.beyondLimit(state.RetentionMs, noLimit), t.beyondLimit(state.RetentionBytes, noLimit)...)
-	}
-	for i := range loss {
-		loss[i].EvenLatest = true
+		for i := range loss {
+			loss[i].EvenLatest = true
+		}
 	}
 	if gains("compact") {
 		loss = append(loss, LostRecords{Rule: LossByCompaction})
@@ -154,12 +154,15 @@ func (t ConfigTransition) lostToUncleanElection() RecordLoss {
 	return RecordLoss{{Rule: LossByElection, Partitions: offline}}
 }
 
+// noLimit is higher than any real limit.
+const noLimit = math.MaxInt64
+
 // ParseLimit parses the value of a config such as retention.ms. A negative, empty or invalid value
 // means no limit, for which it returns math.MaxInt64.
 func ParseLimit(value string) int64 {
 	n, err := strconv.ParseInt(strings.TrimSpace(value), 10, 64)
 	if err != nil || n < 0 {
-		return math.MaxInt64
+		return noLimit
 	}
 	return n
 }

@@ -10,4 +10,8 @@
 // finds out whether the cluster has changed since the plan was made. consent.go checks that the configuration allows
 // each loss of records that data_loss.go finds. lockout.go finds changes of ACLs that would take rights from the
 // brokers or from ballast itself.
+//
+// A replica list, such as [1 2 3], begins with the preferred leader. A move gives a partition another list, and each
+// replica that it adds is a copy. A demotion reorders a list, so that another replica leads at once. An override is a
+// config that is set on a topic itself. A plain value is a setting such as a quota or a broker default.
 package plans

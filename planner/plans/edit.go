@@ -239,12 +239,13 @@ func (e Edit) withConfig(k *ConfigChange) Edit {
 }
 
 // edits yields an edit if the partition's replica list changes, and another if its leader changes.
-// Both are copies of e, which has the topic's address. It returns false as soon as yield does.
+// Both are based on e, which has the topic's address. It returns false as soon as yield does.
 func (a *Assignment) edits(e Edit, yield func(Edit) bool) bool {
 	partition := strconv.Itoa(int(a.Partition))
 	e.Assignment = a
-	// e has the topic as its one cause. That is right unless there are other causes, or several copies to charge.
-	if len(a.Causes) > 0 || a.Copies() > 1 {
+	// e.Causes lists the topic once. Sharing that list saves an allocation.
+	needsOwnCauses := len(a.Causes) > 0 || a.Copies() > 1
+	if needsOwnCauses {
 		e.Causes = a.chargedTo(e.Address)
 	}
 	if len(a.After) < len(a.Before) && !slices.Contains(e.Causes, e.Address) {
@@ -279,10 +280,13 @@ func brokersText(ids []state.BrokerID) string {
 		return Absent
 	}
 	text := make([]byte, 0, 32)
-	for _, id := range ids {
-		text = append(strconv.AppendInt(text, int64(id), 10), ',')
+	for i, id := range ids {
+		if i > 0 {
+			text = append(text, ',')
+		}
+		text = strconv.AppendInt(text, int64(id), 10)
 	}
-	return string(text[:len(text)-1])
+	return string(text)
 }
 
 func (m *LogDirMove) edit() Edit {

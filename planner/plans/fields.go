@@ -96,13 +96,14 @@ func TargetPrefixes() []string {
 	prefixes := []string{string(TeamAddress(""))}
 	for _, info := range Fields {
 		for _, block := range info.Blocks {
+			if Address(block) == ThrottleKey.Address {
+				continue // The apply block causes no change.
+			}
 			kind := state.ValueKindOf(block)
 			hasNoName := Address(block) == BalanceAddress || (kind != nil && kind.IsSingle)
-			switch {
-			case Address(block) == ThrottleKey.Address: // The apply block causes no change.
-			case hasNoName:
+			if hasNoName {
 				prefixes = append(prefixes, block)
-			default:
+			} else {
 				prefixes = append(prefixes, block+".")
 			}
 		}

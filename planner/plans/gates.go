@@ -6,7 +6,7 @@ import (
 	"ballast/config/diag"
 )
 
-// A gate is a check that apply makes before or during moves. A run uses its name when it waits.
+// A gate is a check that apply makes before or during moves. A run that waits names the gate that blocks it.
 // These are the gates that plans and reports name. docs/explanations/runs.md also has the rarer ones.
 const (
 	GateBrokersAlive = "targets_alive" // The brokers that get replicas are up.

@@ -112,7 +112,8 @@ func withHiddenTopics(s *state.Snapshot) (topics []*state.Topic) {
 // If an edit removes a default, the new effective value counts as unknown. The cluster does not
 // show which value would apply without the default.
 func (c *ValueChange) addInheritingTopic(t *state.Topic, own *Change, inheritance *state.Inheritance) {
-	inherited := func(key string) *ValueEdit {
+	// inheritedEdit returns the edit of a config's default, or nil if there is none or the topic has an override.
+	inheritedEdit := func(key string) *ValueEdit {
 		isOverridden := t.Config[key].Source == state.SourceTopic
 		if k := own.Changed(key); k != nil {
 			isOverridden = k.AfterSource == state.SourceTopic
@@ -122,24 +123,24 @@ func (c *ValueChange) addInheritingTopic(t *state.Topic, own *Change, inheritanc
 		}
 		return c.InheritedAs(key)
 	}
-	unchanged := NewConfigTransition(t, own.Config, inheritance).After
+	withOldDefaults := NewConfigTransition(t, own.Config, inheritance).After
 	transition := ConfigTransition{topic: t}
 	transition.Before = func(key string) (string, bool) {
-		v := inherited(key)
+		v := inheritedEdit(key)
 		switch {
 		case v != nil && v.Before != nil:
 			return *v.Before, true
-		case v != nil && t.Config == nil:
+		case v != nil && t.Config == nil: // The topic's configs are unknown, so use what other topics inherit.
 			value, known := inheritance.Inherited(key)
 			return value.Value, known
 		}
-		return unchanged(key)
+		return withOldDefaults(key)
 	}
 	transition.After = func(key string) (string, bool) {
-		v := inherited(key)
+		v := inheritedEdit(key)
 		switch {
 		case v == nil:
-			return unchanged(key)
+			return withOldDefaults(key)
 		case v.After == nil:
 			return "", false
 		}
@@ -147,7 +148,7 @@ func (c *ValueChange) addInheritingTopic(t *state.Topic, own *Change, inheritanc
 	}
 	for i := range c.Values {
 		key := c.Kind().Key(c.Values[i].Name).Topic
-		if v := inherited(key); v != nil {
+		if v := inheritedEdit(key); v != nil {
 			v.Topics = append(v.Topics, t.Name)
 			v.addLoss(t.Name, transition.Loss(key))
 		}
@@ -175,7 +176,7 @@ func (v *ValueEdit) addLoss(topic string, loss RecordLoss) {
 func (c *ValueChange) UnconsentedLosses(live *state.Snapshot, topicChanges []Change) (sentences []string) {
 	values, _ := live.ValuesOf(c.Entity)
 	now := ValueChange{Entity: c.Entity, Values: c.Pending(values)}
-	shown := slices.Clone(now.Values)
+	shown := slices.Clone(now.Values) // This keeps the plan's losses, which the next line replaces with the live ones.
 	now.FindInheritingTopics(live, topicChanges)
 	for i, v := range now.Values {
 		for _, lost := range v.Losses {

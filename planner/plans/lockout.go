@@ -25,11 +25,12 @@ const ClusterLockout = "cluster_lockout"
 func Lockouts(p *Plan, live *state.Snapshot, isByTeam func(config.Grantee) bool) (found []diag.Diagnostic) {
 	t := NewAccessTransition(p, live)
 	all := slices.Concat(t.ballastLockouts(isByTeam), t.brokerLockouts(), t.firstClusterACLLockouts())
-	for _, same := range lists.GroupBy(all, func(d diag.Diagnostic) string { return d.Address }) {
-		if diag.HasErrors(same) {
-			same = lists.Filter(same, diag.IsError)
+	haveSameCode := func(a, b diag.Diagnostic) bool { return a.Code == b.Code }
+	for _, ofChange := range lists.GroupBy(all, func(d diag.Diagnostic) string { return d.Address }) {
+		if diag.HasErrors(ofChange) {
+			ofChange = lists.Filter(ofChange, diag.IsError)
 		}
-		found = append(found, slices.CompactFunc(same, func(a, b diag.Diagnostic) bool { return a.Code == b.Code })...)
+		found = append(found, slices.CompactFunc(ofChange, haveSameCode)...)
 	}
 	return found
 }
@@ -155,8 +156,11 @@ func (t *AccessTransition) lostByBallast() (lost []lostRight) {
 		mayRelyOnOpen := t.SeemsOpen && len(t.Before.On(state.WholeCluster)) == 0
 		// A super user loses nothing. So a loss counts only if something suggests that the principal depends on ACLs.
 		counts := func(l lostRight) bool {
-			endsOpenAccess := l.cause.Deny || !l.cause.Matches(l.Attempt)
-			return isAdmin || l.cause.Principal == principal || (mayRelyOnOpen && endsOpenAccess)
+			// An ACL that does not match the attempt can take the right away only by being the resource's first.
+			isFirstACL := !l.cause.Matches(l.Attempt)
+			endsOpenAccess := mayRelyOnOpen && (l.cause.Deny || isFirstACL)
+			namesPrincipal := l.cause.Principal == principal
+			return isAdmin || namesPrincipal || endsOpenAccess
 		}
 		for _, r := range resources {
 			onResource := t.lostRights(principal, r, isOpen, usedOperations[r.Kind]...)
@@ -193,7 +197,8 @@ func (t *AccessTransition) neededRights() map[state.Resource][]state.Operation {
 			needed[r] = append(needed[r], operations...)
 		}
 	}
-	for _, r := range slices.Concat(t.Resources, []state.Resource{{Kind: state.OnTopic, Name: state.Wildcard}}) {
+	allTopics := state.Resource{Kind: state.OnTopic, Name: state.Wildcard}
+	for _, r := range slices.Concat(t.Resources, []state.Resource{allTopics}) {
 		needIf(r.Kind != state.OnGroup, r, state.OpDescribe, state.OpDescribeConfigs)
 	}
 	for _, right := range journalRights(t.plan.Journal) {

@@ -92,14 +92,14 @@ func (o *stepBuilder) addLogDirMoves(moves []LogDirMove) {
 		broker state.BrokerID
 		cause  Address
 	}
-	steps := map[group]int{}
+	stepIDs := map[group]int{}
 	for _, m := range moves {
 		g := group{broker: m.Broker, cause: m.Cause}
-		if steps[g] == 0 {
+		if _, hasStep := stepIDs[g]; !hasStep {
 			step := Step{Kind: MoveLogDir, Address: m.Cause, Broker: &g.broker, Throttle: o.settings.BytesPerSecond}
-			steps[g] = o.add(step, append(reassigns[m.Broker], o.lastDeletion)...)
+			stepIDs[g] = o.add(step, append(reassigns[m.Broker], o.lastDeletion)...)
 		}
-		step := o.step(steps[g])
+		step := o.step(stepIDs[g])
 		step.LogDirMoves = append(step.LogDirMoves, m)
 		step.Bytes += m.Size().Bytes
 	}

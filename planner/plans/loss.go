@@ -62,11 +62,12 @@ func (r LostRecords) isPartOf(all LostRecords) bool {
 	if all.Rule == LossUnknown {
 		return true
 	}
+	// The lost records lie between To and From. So lowering 10 days to 7 is a part of lowering 30 days to 5.
 	startsWithin := all.From == nil || (r.From != nil && *r.From <= *all.From)
 	endsWithin := r.To >= all.To
-	isElsewhere := slices.ContainsFunc(r.Partitions, func(p int32) bool { return !slices.Contains(all.Partitions, p) })
+	addsPartitions := slices.ContainsFunc(r.Partitions, func(p int32) bool { return !slices.Contains(all.Partitions, p) })
 	addsLatest := r.EvenLatest && !all.EvenLatest
-	return r.Rule == all.Rule && startsWithin && endsWithin && !isElsewhere && !addsLatest
+	return r.Rule == all.Rule && startsWithin && endsWithin && !addsPartitions && !addsLatest
 }
 
 // String returns the loss as the object of a sentence, such as "records older than 7 days", or "".

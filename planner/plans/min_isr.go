@@ -34,30 +34,32 @@ func TemporaryMinISRFor(c *Change, s *state.Snapshot, minISR int) *TemporaryMinI
 		return nil
 	}
 	minISR = c.MinISRDuringMoves(minISR)
-	hold := TemporaryMinISR{Topic: c.Topic, Value: minISR, Before: minISR}
+	lowered := TemporaryMinISR{Topic: c.Topic, Value: minISR, Before: minISR}
 	for _, a := range c.Assignments {
-		if len(a.Before) == 0 || a.Partition < 0 || int(a.Partition) >= len(t.Partitions) {
+		exists := 0 <= a.Partition && int(a.Partition) < len(t.Partitions)
+		if len(a.Before) == 0 || !exists {
 			continue
 		}
 		p := &t.Partitions[a.Partition]
 		replicas := p.Target()
-		if a.Origin != nil && !state.SameSet(replicas, a.After) {
+		mustStillCancel := a.Origin != nil && !state.SameSet(replicas, a.After)
+		if mustStillCancel {
 			// Apply cancels the running move first, so the new move starts from the old replicas.
 			replicas = state.Without(p.Replicas, p.Adding)
 		}
-		if len(replicas) < hold.Value && len(state.Without(a.After, replicas)) > 0 {
-			hold.Value = len(replicas)
+		if gainsReplica := state.CountWithout(a.After, replicas) > 0; gainsReplica {
+			lowered.Value = min(lowered.Value, len(replicas))
 		}
 	}
-	if hold.Value == minISR {
+	if lowered.Value == minISR {
 		return nil
 	}
 	for i := range t.Partitions {
-		if len(t.Partitions[i].Target()) > hold.Value {
-			hold.Weakened++
+		if len(t.Partitions[i].Target()) > lowered.Value {
+			lowered.Weakened++
 		}
 	}
-	return &hold
+	return &lowered
 }
 
 // MinISRDuringMoves returns a topic's min ISR while its partitions move, given the value before the change. A plan

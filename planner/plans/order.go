@@ -89,8 +89,7 @@ func (o *stepBuilder) add(s Step, after ...int) int {
 	s.ID = len(o.steps) + 1
 	s.Address = cmp.Or(s.Address, TopicAddress(s.Topic))
 	for broker, uncordon := range o.uncordons {
-		names := func(m Move) bool { return slices.Contains(m.After, broker) && !slices.Equal(m.Before, m.After) }
-		if s.Kind != Demote && slices.ContainsFunc(s.Moves, names) {
+		if s.Kind != Demote && s.submitsListWith(broker) {
 			s.need(uncordon)
 		}
 	}
@@ -134,7 +133,12 @@ func demoteSteps(changes []Change) (steps []Step) {
 
 // Reorders reports whether the step is a demotion that submits a replica list with the broker in it.
 func (s *Step) Reorders(id state.BrokerID) bool {
-	return s.Kind == Demote && slices.ContainsFunc(s.Moves, func(m Move) bool {
+	return s.Kind == Demote && s.submitsListWith(id)
+}
+
+// submitsListWith reports whether the step gives a partition a new replica list that has the broker in it.
+func (s *Step) submitsListWith(id state.BrokerID) bool {
+	return slices.ContainsFunc(s.Moves, func(m Move) bool {
 		return slices.Contains(m.After, id) && !slices.Equal(m.Before, m.After)
 	})
 }
@@ -264,7 +268,8 @@ func (o *stepBuilder) addReassign(c *Change, moving []*InFlight, configID int) i
 	s.Moves = make([]Move, 0, len(c.Assignments))
 	for _, f := range moving {
 		a := c.Assignment(f.Partition)
-		hasInterim := a != nil && a.Interim != nil // Then reassignmentOf returns its move.
+		// A move from Target to Target only waits. If the partition is also demoted, the next loop adds its move.
+		hasInterim := a != nil && a.Interim != nil
 		if f.Wanted && !hasInterim {
 			s.Moves = append(s.Moves, Move{Topic: c.Topic, Partition: f.Partition, Before: f.Target, After: f.Target})
 		}
@@ -298,11 +303,17 @@ func (o *stepBuilder) addReassign(c *Change, moving []*InFlight, configID int) i
 // argument is the partition's running reassignment, or nil.
 func reassignmentOf(topic string, a *Assignment, running *InFlight) (m Move, isNeeded bool) {
 	m = moveOf(topic, a)
-	if a.Interim != nil && (running != nil || slices.Equal(a.Before, a.After)) {
-		// The demotion has reordered the list by now, and the step continues from that order.
+	// A demotion has reordered the list to Interim before this step starts. The move usually keeps the plan's Before
+	// anyway, since apply accepts Interim in its place (see IsStopover). There are two exceptions:
+	//   - The demotion has reordered a running move, whose target is now Interim.
+	//   - The list ends as it began, as in [1 2 3] -> [2 1 3] -> [1 2 3]. With the plan's Before, the move would
+	//     seem to change nothing.
+	reordersRunningMove := a.Interim != nil && running != nil
+	returnsToOldOrder := a.Interim != nil && slices.Equal(a.Before, a.After)
+	if reordersRunningMove || returnsToOldOrder {
 		m.Before = a.Interim
 	}
-	isAwaited := a.Interim != nil && running != nil && running.Wanted
+	isAwaited := reordersRunningMove && running.Wanted
 	changesList := len(m.Before) > 0 && !slices.Equal(m.Before, m.After)
 	return m, isAwaited || changesList
 }
@@ -327,13 +338,14 @@ func needsElection(a *Assignment, moving []*InFlight) bool {
 		// The demotion elects the leader, and must not wait for the end of the copy.
 		return false
 	}
+	// Before is the target of the running move, so that move removes a leader that is not in Before.
 	leaderIsLeaving := isMoving && !slices.Contains(a.Before, a.LeaderBefore)
 	return a.LeaderBefore != a.LeaderAfter || leaderIsLeaving
 }
 
 // copySeconds returns how long the busiest broker needs to send or receive a topic's copies, if
 // nothing else is copied. rate is the throttle in bytes per second. Without a throttle, the result
-// is 0.
+// is 0. It takes LeaderBefore as the sender, even if a demotion changes the leader first.
 func copySeconds(c *Change, rate int64) int64 {
 	if rate <= 0 {
 		return 0

@@ -198,7 +198,8 @@ func needsQuotes(text string) bool {
 // returns all values exactly.
 func (k Key) ShowApart(values ...OwnValue) []string {
 	rounded := lists.Map(values, k.Show)
-	if len(lists.Set(rounded)) == len(lists.Set(values)) {
+	stayDistinct := len(lists.Set(rounded)) == len(lists.Set(values))
+	if stayDistinct {
 		return rounded
 	}
 	return lists.Map(values, k.showExactly)

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 
+	"ballast/internal/lists"
 	"ballast/state"
 )
 
@@ -160,14 +161,13 @@ func (d ReassignmentFile) WritePins(w io.Writer) error {
 		return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
 	})
 	var b strings.Builder
-	for i, p := range rows {
-		if i == 0 || rows[i-1].Topic != p.Topic {
-			fmt.Fprintf(&b, topicHeader, p.Topic)
+	for _, ofTopic := range lists.GroupBy(rows, func(p ReassignedPartition) string { return p.Topic }) {
+		fmt.Fprintf(&b, topicHeader, ofTopic[0].Topic)
+		for _, p := range ofTopic {
+			replicas := strings.ReplaceAll(fmt.Sprint(p.Replicas), " ", ", ")
+			fmt.Fprintf(&b, "      \"%d\" = %s\n", p.Partition, replicas)
 		}
-		fmt.Fprintf(&b, "      \"%d\" = %s\n", p.Partition, strings.ReplaceAll(fmt.Sprint(p.Replicas), " ", ", "))
-		if i == len(rows)-1 || rows[i+1].Topic != p.Topic {
-			b.WriteString("    }\n  }\n}\n")
-		}
+		b.WriteString("    }\n  }\n}\n")
 	}
 	_, err := io.WriteString(w, b.String())
 	return err

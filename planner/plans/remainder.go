@@ -25,10 +25,14 @@ func (p *Plan) Remainder(live *state.Snapshot) []Unmet {
 	}
 	for e := range p.Edits() {
 		u := e.compareWith(live)
-		if u.State != "" && e.Assignment != nil && e.Assignment.EndsDemotion() {
+		if u.State == "" {
+			continue
+		}
+		if e.Assignment != nil && e.Assignment.EndsDemotion() {
 			u.State = Exempt // A broker's share of leaders is never drift.
 		}
-		if u.State == Conflict && e.Change != nil && e.Change.isGoneFrom(live) && !p.asksForTopic(&e) {
+		conflictsWithDeletion := u.State == Conflict && e.Change != nil && e.Change.isGoneFrom(live)
+		if conflictsWithDeletion && !p.asksForTopic(&e) {
 			u.State = Exempt // A deleted topic has left every broker.
 		}
 		add(u, e.Key, e.Causes...)
@@ -43,7 +47,7 @@ func (p *Plan) Remainder(live *state.Snapshot) []Unmet {
 	remainder = append(remainder, p.Unmet...)
 	for i := range p.Brokers {
 		if b := &p.Brokers[i]; b.Drains {
-			remainder = b.checkDrain(live, remainder)
+			remainder = b.correctForDrain(live, remainder)
 		}
 	}
 	return remainder
@@ -61,7 +65,9 @@ func (c *Change) isGoneFrom(live *state.Snapshot) bool {
 
 // asksForTopic reports whether the request needs the topic of an edit to exist. A drain or the balance does not.
 func (p *Plan) asksForTopic(e *Edit) bool {
-	return slices.Contains(e.Causes, e.Address) || (e.Change.Source != nil && p.Scope.HasAll(e.Address))
+	isCausedByTopic := slices.Contains(e.Causes, e.Address)
+	isDeclaredInScope := e.Change.Source != nil && p.Scope.HasAll(e.Address)
+	return isCausedByTopic || isDeclaredInScope
 }
 
 // assigns reports whether the plan has an assignment for a partition.
@@ -70,8 +76,8 @@ func (p *Plan) assigns(tp state.TopicPartition) bool {
 	return c != nil && c.Assignment(tp.Partition) != nil
 }
 
-// checkDrain corrects a remainder if a draining broker is empty after all, or keeps more replicas than planned.
-func (b *Broker) checkDrain(live *state.Snapshot, remainder []Unmet) []Unmet {
+// correctForDrain corrects a remainder if a draining broker is empty after all, or keeps more replicas than planned.
+func (b *Broker) correctForDrain(live *state.Snapshot, remainder []Unmet) []Unmet {
 	var staying []state.TopicPartition
 	isEmpty := true
 	for tp, p := range live.Partitions {
@@ -81,11 +87,11 @@ func (b *Broker) checkDrain(live *state.Snapshot, remainder []Unmet) []Unmet {
 		}
 	}
 	drain, dead := BrokerKey(b.ID, FieldDrain, ""), BrokerKey(b.ID, FieldDead, "")
-	isUndone := func(u Unmet) bool { return u.Fails() && slices.Contains(u.Causes, drain.Address) }
+	isFailedEditOfBroker := func(u Unmet) bool { return u.Fails() && slices.Contains(u.Causes, drain.Address) }
 	switch {
 	case isEmpty:
 		return slices.DeleteFunc(remainder, func(u Unmet) bool { return u.Key == drain || u.Key == dead })
-	case len(staying) > b.After.Replicas && !slices.ContainsFunc(remainder, isUndone):
+	case len(staying) > b.After.Replicas && !slices.ContainsFunc(remainder, isFailedEditOfBroker):
 		reason := fmt.Sprintf(StillHasReplicas, PartitionWords(staying)) + ", because it got new ones after the plan was made"
 		return append(remainder, Unmet{Key: drain, State: Waiting, Reason: reason})
 	}
@@ -199,6 +205,7 @@ func (e *Edit) compareBroker(live *state.Snapshot) Unmet {
 	case *e.Broker.Cordons: // Operators such as Strimzi's remove cordons, which does no harm by itself.
 		return unmetIf(cordon == "", Temporary, "its cordon was removed")
 	default:
-		return unmetIf(cordon == "*", Conflict, "it is cordoned again")
+		const allLogDirs = "*"
+		return unmetIf(cordon == allLogDirs, Conflict, "it is cordoned again")
 	}
 }

@@ -79,9 +79,9 @@ func CancelForeignMoves(s *state.Snapshot, moves ...state.TopicPartition) []diag
 	}}
 }
 
-// ReplaceForeignMoves returns the remedy that submits the given moves over the running moves of their partitions, which
-// keeps the copies that those have made. It has no --throttle, with which Kafka's tool fails if a replica's broker is
-// down.
+// ReplaceForeignMoves returns the remedy that submits the given moves while another tool still moves their partitions.
+// That keeps the data which is already copied. The command has no --throttle, because Kafka's tool fails with that flag
+// if a replica's broker is down.
 func ReplaceForeignMoves(moves []Move) diag.Remedy {
 	file := ReassignmentFile{Version: 1}
 	for _, m := range moves {

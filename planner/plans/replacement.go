@@ -44,18 +44,20 @@ func (m RunningMove) ReplacementBy(after []state.BrokerID) Replacement {
 	// The new list keeps the result of the move if it has all that the move adds, and nothing that the move removes.
 	keepsResult := len(kept) == len(added) && !state.Overlap(m.Removing, after)
 	stillCopying := state.CountWithout(kept, m.ISR)
-	// A cancel must not discard a finished copy that the new list needs.
-	canCancel := len(m.Inherited) == 0 && stillCopying == len(kept)
+	needsFinishedCopy := stillCopying < len(kept) // A cancel would discard that copy.
+	canCancel := len(m.Inherited) == 0 && !needsFinishedCopy
 	removesOnlyOffline := !slices.ContainsFunc(m.Removing, m.IsOnline)
 	isRepairing := stillCopying > 0 && m.allOnline(added) && removesOnlyOffline
 	addsAndDrops := state.CountWithout(after, m.Replicas) > 0 && state.CountWithout(m.Replicas, after) > 0
+	droppedFromTarget := state.Without(target, after)
+	// The cases go from the cheapest way to the last resort.
 	switch {
-	case keepsResult && m.allOnline(state.Without(target, after)):
+	case keepsResult && m.allOnline(droppedFromTarget):
 		return FinishFirst // Finishing wastes no copy, and delays no repair.
 	case keepsResult && isRepairing:
-		return FinishFirst // Another copy would only slow this one down. Once it is in sync, a Retarget can follow.
+		return FinishFirst // A second copy would only slow the repair down. A Retarget can follow the repair.
 	case len(kept) == 0 && canCancel:
-		return CancelFirst
+		return CancelFirst // The new list needs none of the move's copies.
 	case addsAndDrops:
 		return Retarget
 	case m.allOnline(target), isRepairing:
@@ -67,7 +69,7 @@ func (m RunningMove) ReplacementBy(after []state.BrokerID) Replacement {
 }
 
 func (m RunningMove) allOnline(brokers []state.BrokerID) bool {
-	return len(lists.Filter(brokers, m.IsOnline)) == len(brokers)
+	return lists.All(brokers, m.IsOnline)
 }
 
 // WithCopies returns a snapshot that also lists the given replicas as being added, without modifying s. Their

@@ -45,12 +45,15 @@ func (s Scope) HasKey(key Key) bool {
 	return found || s.HasAll(key.Address)
 }
 
-// HasAll reports whether all keys at an address are in the scope.
+// HasAll reports whether all keys at an address are in the scope. If Keys lists any for the address, the scope has
+// only those.
 func (s Scope) HasAll(a Address) bool { return !s.ByKeys && s.Has(a) && len(s.KeysOf(a)) == 0 }
 
 // WithSettings returns a limited scope that also has the given keys, but nothing else at their addresses.
 func (s Scope) WithSettings(keys []Key) Scope {
-	wider := OnlyKeys(lists.Filter(keys, func(k Key) bool { return !s.Has(k.Address) }), s.Addresses...)
+	// A key would narrow an address that the scope already has as a whole.
+	atNewAddresses := lists.Filter(keys, func(k Key) bool { return !s.Has(k.Address) })
+	wider := OnlyKeys(atNewAddresses, s.Addresses...)
 	wider.ByKeys = false
 	return wider
 }
@@ -79,7 +82,8 @@ func (s Scope) Covers(e *Edit) bool {
 	if !s.ByKeys {
 		return slices.ContainsFunc(e.Causes, s.Has)
 	}
-	if e.Assignment == nil && e.Change != nil {
+	isTopicSetting := e.Change != nil && e.Assignment == nil
+	if isTopicSetting {
 		return s.HasKey(e.Key) || s.HasKey(Key{Address: e.Address, Field: FieldExists})
 	}
 	mayCauseMoves := func(k Key) bool { return k.Field != FieldConfig && k.Field != FieldACL && k.Field != FieldValue }

@@ -22,7 +22,7 @@ func Stale(p *Plan, live *state.Snapshot) []string {
 		s.checkTopic(&p.Changes[i])
 	}
 	s.checkLogDirs()
-	if s.placesReplicas {
+	if s.placesReplicas { // checkTopic has set it.
 		s.checkBrokers()
 	}
 	return append(s.found, StaleValues(p, live)...)
@@ -85,16 +85,16 @@ func (s *staleCheck) checkTopic(c *Change) {
 	isRecreated := t != nil && c.TopicID != "" && t.ID != c.TopicID
 	switch {
 	case isRecreated:
-		s.compare(subject, "the topic with id "+c.TopicID, "another topic of that name")
+		s.report(subject, "the topic with id "+c.TopicID, "another topic of that name")
 	case c.Action == Delete:
-		// Nothing needs to be compared: the step checks the topic's size right before it deletes.
-	case t != nil:
+		return // The step itself checks the topic's size, right before it deletes.
+	case t == nil && c.Action == Create:
+		s.placesReplicas = s.placesReplicas || !c.Hosted
+	case t == nil:
+		s.report(subject, "an existing topic", "deleted")
+	default:
 		s.checkPartitions(subject, c, t)
 		s.checkConfigs(subject, c, t)
-	case c.Action == Create:
-		s.placesReplicas = s.placesReplicas || !c.Hosted
-	default:
-		s.compare(subject, "an existing topic", "deleted")
 	}
 }
 
@@ -102,9 +102,10 @@ func (s *staleCheck) checkTopic(c *Change) {
 // before the change or as after it.
 func (s *staleCheck) checkPartitions(subject string, c *Change, t *state.Topic) {
 	count := len(t.Partitions)
-	mustStillGrow := c.Partitions != nil && count != c.Partitions.After
-	// Any other number than the planned one must be the old one. A topic that the plan creates has no old number.
-	if mustStillGrow && (c.Action == Create || count != c.Partitions.Before) {
+	lacksPlannedCount := c.Partitions != nil && count != c.Partitions.After
+	// A topic that the plan creates gets all its partitions at once, so it has no old count to grow from.
+	mustStillGrow := lacksPlannedCount && c.Action != Create && count == c.Partitions.Before
+	if lacksPlannedCount && !mustStillGrow {
 		s.compare(subject, phrase.Count(c.Partitions.Before, "partition"), phrase.Count(count, "partition"))
 		return
 	}
@@ -134,7 +135,7 @@ func (s *staleCheck) checkConfigs(subject string, c *Change, t *state.Topic) {
 	before, wasReadable := s.plan.Assumptions.Overrides[c.Topic]
 	if c.Action == Update && (!wasReadable || t.Config == nil) {
 		if len(c.Config) > 0 {
-			s.compare(subject, "readable configs", "unreadable ones")
+			s.report(subject, "readable configs", "unreadable ones")
 		}
 		return
 	}
@@ -187,8 +188,8 @@ func (s *staleCheck) checkLogDirs() {
 }
 
 // checkBrokers compares the registered brokers and their racks with those of the plan. Some clusters do not
-// list a broker that is down, or list it without its rack. So a missing broker counts as unchanged if it
-// still has replicas, and so does a broker that is down and has no rack.
+// list a broker that is down, or list it without its rack. So two kinds of brokers count as unchanged: a missing one
+// that still has replicas, and one that is down and shows no rack.
 func (s *staleCheck) checkBrokers() {
 	const unregistered = "not registered"
 	registeredIn := func(rack string) string { return fmt.Sprintf("registered in rack %q", rack) }

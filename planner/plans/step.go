@@ -52,11 +52,11 @@ type Step struct {
 	Partitions        *BeforeAfter `json:"partitions,omitempty"`
 	ReplicationFactor int          `json:"replication_factor,omitempty"`
 
-	// Moves lists the partitions that the step works on. In create_topic and add_partitions steps
-	// these are the new partitions, whose Before is empty. In an elect_leaders step they are the
-	// partitions whose preferred leader is elected. In a reassign step they are the partitions that
-	// move. If Before equals After there, the step only waits for a reassignment that is already
-	// running. In a demote step, After is Assignment.Interim.
+	// Moves lists the partitions that the step works on:
+	//   - In create_topic and add_partitions steps, they are new, and Before is empty.
+	//   - In an elect_leaders step, their preferred leader is elected.
+	//   - In a reassign step, they move. If Before equals After, the step only waits for a running reassignment.
+	//   - In a demote step, After is Assignment.Interim.
 	Moves    []Move `json:"moves,omitempty"`
 	Throttle int64  `json:"throttle_bytes_per_second,omitempty"`
 	// Bytes is how much the step copies, without partitions of unknown size.
@@ -84,7 +84,9 @@ func (s *Step) Growth() BeforeAfter {
 	if len(s.Moves) == 0 {
 		return BeforeAfter{}
 	}
-	return BeforeAfter{Before: int(s.Moves[0].Partition), After: int(s.Moves[len(s.Moves)-1].Partition) + 1}
+	// Partitions are numbered from 0, so adding partitions 3 to 5 grows a topic from 3 to 6.
+	first, last := s.Moves[0].Partition, s.Moves[len(s.Moves)-1].Partition
+	return BeforeAfter{Before: int(first), After: int(last) + 1}
 }
 
 // StepConfig is a change of one topic override or plain value, such as a quota. Before is nil if

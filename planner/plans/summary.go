@@ -72,10 +72,11 @@ type Summary struct {
 // Add counts edits into the summary. The edits of one topic must be next to each other, as they are
 // in Plan.Edits.
 func (s *Summary) Add(edits iter.Seq[Edit]) {
-	var updated *Change
+	var lastCounted *Change
 	for e := range edits {
-		if e.Change != nil && e.Change.Action == Update && e.Change != updated {
-			updated = e.Change
+		updatesTopic := e.Change != nil && e.Change.Action == Update
+		if updatesTopic && e.Change != lastCounted {
+			lastCounted = e.Change
 			s.TopicsUpdate++
 		}
 		isOfNewTopic := e.Change != nil && e.Change.Action == Create && e.Field != FieldExists
@@ -90,10 +91,12 @@ func (s *Summary) count(e *Edit) {
 	case FieldExists:
 		s.TopicsCreate += oneIf(e.After == Present)
 		s.TopicsDelete += oneIf(e.After == Absent)
-	case FieldPartitions, FieldReplicationFactor:
-		// The edits of FieldReplicas count these changes. But there are no such edits if the cluster places
+	case FieldReplicationFactor:
+		// The edits of FieldReplicas count the replicas.
+	case FieldPartitions:
+		// The edits of FieldReplicas count new partitions. But there are no such edits if the cluster places
 		// the replicas itself.
-		if n := e.Change.Partitions; e.Change.Hosted && e.Field == FieldPartitions {
+		if n := e.Change.Partitions; e.Change.Hosted {
 			s.PartitionsAdded += n.After - n.Before
 		}
 	case FieldConfig:
@@ -141,7 +144,7 @@ type Work struct {
 // belongs to the broker or to BalanceAddress, and the topic has no entry.
 func (p *Plan) Work() map[Address]*Work {
 	all := map[Address]*Work{}
-	at := func(a Address) *Work {
+	ensureEntry := func(a Address) *Work {
 		if all[a] == nil {
 			all[a] = &Work{}
 		}
@@ -149,11 +152,11 @@ func (p *Plan) Work() map[Address]*Work {
 	}
 	for e := range p.Edits() {
 		for i, cause := range e.Causes {
-			work := at(cause)
+			work := ensureEntry(cause)
 			if cause == e.Address && e.Change != nil {
 				work.Change = e.Change
 			}
-			if i < e.Copies {
+			if causesCopy := i < e.Copies; causesCopy {
 				work.Copies++
 				work.Bytes += e.CopySize.Bytes
 			}
@@ -161,7 +164,7 @@ func (p *Plan) Work() map[Address]*Work {
 	}
 	for _, move := range p.InFlight {
 		if move.Wanted {
-			at(move.Cause)
+			ensureEntry(move.Cause)
 		}
 	}
 	return all

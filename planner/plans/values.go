@@ -165,7 +165,12 @@ func (c *ValueChange) Pending(live map[string]string) (pending []ValueEdit) {
 // edits yields an edit for each value. It returns false as soon as yield does.
 func (c *ValueChange) edits(yield func(Edit) bool) bool {
 	causes := []Address{cmp.Or(c.Cause, EntityAddress(c.Entity))}
-	text := func(value *string) string { return *cmp.Or(value, new(Absent)) }
+	text := func(value *string) string {
+		if value == nil {
+			return Absent
+		}
+		return *value
+	}
 	for i := range c.Values {
 		v := &c.Values[i]
 		e := Edit{Key: ValueKey(c.Entity, v.Name), Causes: causes, Values: c, Value: v}
@@ -208,8 +213,8 @@ func (c *ValueChange) canBeDeclared() bool {
 	if kind == nil || len(c.Values) == 0 {
 		return false
 	}
-	hasName := c.Name != ""
-	if hasName == kind.IsSingle { // Only a kind with several blocks has names.
+	hasName, needsName := c.Name != "", !kind.IsSingle
+	if hasName != needsName {
 		return false
 	}
 	for i, v := range c.Values {
@@ -232,14 +237,14 @@ func (c *ValueChange) canBeDeclared() bool {
 //   - If it changes the default min.insync.replicas, it waits for all steps of topics, since
 //     the moves were planned for the old value.
 func (o *stepBuilder) addValues(changes []ValueChange) {
-	ofTopics := o.steps
+	earlierSteps := o.steps
 	for i := range changes {
 		c := &changes[i]
 		s := Step{Kind: SetValues, Address: EntityAddress(c.Entity)}
 		s.Config = lists.Map(c.Values, func(v ValueEdit) StepConfig { return v.StepConfig })
 		var after []int
 		if c.Kind().IsInherited() {
-			s.Needs, after = c.stepsBefore(ofTopics)
+			s.Needs, after = c.stepsBefore(earlierSteps)
 		}
 		o.add(s, after...)
 	}
