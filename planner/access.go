@@ -62,9 +62,10 @@ func checkLockouts(d *config.Desired, s *state.Snapshot, p *plans.Plan, r *diagn
 	for _, block := range d.Principals {
 		hasBlock[config.Grantee{Principal: block.Name, Team: block.Folder}] = true
 	}
-	// If a principal has no block at all, the team may just have removed it.
 	isByTeam := func(g config.Grantee) bool {
-		return g.Team != "" && (hasBlock[g] || !hasBlock[config.Grantee{Principal: g.Principal}])
+		hasTopFolderBlock := hasBlock[config.Grantee{Principal: g.Principal}]
+		// If neither the team nor the top folder has a block, the team may just have removed its block.
+		return g.Team != "" && (hasBlock[g] || !hasTopFolderBlock)
 	}
 	r.list = append(r.list, plans.Lockouts(p, s, isByTeam)...)
 }

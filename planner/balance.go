@@ -40,8 +40,7 @@ func balanceCanMove(d *config.Desired, t *topicModel) bool {
 	if d.Balance == nil || !t.planned() || t.want == nil || t.isJournal {
 		return false
 	}
-	// A topic outside of the scope does not have roleDeclared, but its block still lets the balance move
-	// it.
+	// The role alone is not enough: a topic outside of the scope can have a block, but never has roleDeclared.
 	hasBlock := t.role == roleDeclared || d.Topic(t.name) != nil
 	return hasBlock || d.Unmanaged.Replicas == config.UnmanagedPlace
 }
@@ -86,16 +85,16 @@ func balanceGoal(c *clusterModel, shortfall *findings.Balance) *placement.Balanc
 			continue
 		}
 		unmeasured, all := unmeasuredPartitions(c.snapshot, m.Measure)
-		usable := len(unmeasured)*100 <= all*state.MaxUnmeasuredPercent
-		if usable {
+		isKnownWellEnough := len(unmeasured)*100 <= all*state.MaxUnmeasuredPercent
+		if isKnownWellEnough {
 			goal.Measures = append(goal.Measures, m.Measure)
 		}
 		if m.Measure == placement.NetworkOut {
-			goal.LacksTraffic = !usable
+			goal.LacksTraffic = !isKnownWellEnough
 		}
 		if len(unmeasured) > 0 && !recorded[m.declared] {
 			recorded[m.declared] = true
-			load := findings.UnmeasuredLoad{Measure: m.shown, Partitions: unmeasured, IsBalanced: usable}
+			load := findings.UnmeasuredLoad{Measure: m.shown, Partitions: unmeasured, IsBalanced: isKnownWellEnough}
 			shortfall.Unmeasured = append(shortfall.Unmeasured, load)
 		}
 	}
@@ -146,9 +145,9 @@ func summarizeBalance(c *clusterModel, topics []*topicModel, result *placement.B
 // percentOf returns a fraction in percent, rounded to one decimal place.
 func percentOf(fraction float64) float64 { return math.Round(fraction*1000) / 10 }
 
-// unknownCapacities returns the eligible brokers of unknown disk capacity, if other brokers have a known one.
-// The brokers' shares of data follow their capacities, or their weights if no capacity is known. A mix
-// of both would move data only because one request failed.
+// unknownCapacities returns the eligible brokers whose disk capacity is unknown. It returns nil if no capacity is
+// known at all, because the balance then shares out data by the brokers' weights. Mixing capacities and weights
+// would move data only because one broker did not answer.
 func unknownCapacities(c *clusterModel) []state.BrokerID {
 	eligible := c.eligible(nil)
 	unknown := lists.Filter(eligible, func(at int16) bool { return spaceOf(c, &c.brokers[at]).capacity <= 0 })

@@ -19,10 +19,12 @@ func bindingLimit(p *plans.Plan, sim *simulation) plans.Limit {
 	if elections := electionSeconds(p); elections > seconds {
 		limit, seconds = plans.LimitElections, elections
 	}
-	if overhead := float64(len(sim.moves)) / movesPerSecond; overhead > max(seconds, 1) {
+	const negligibleSeconds = 1
+	if overhead := float64(len(sim.moves)) / movesPerSecond; overhead > max(seconds, negligibleSeconds) {
 		limit, seconds = plans.LimitController, overhead
 	}
-	if sim.Seconds < worthLifting*seconds {
+	explainsDuration := sim.Seconds < worthLifting*seconds
+	if explainsDuration {
 		return limit
 	}
 	return cmp.Or(concurrencyLimit(plans.LimitsOf(p.Apply), sim), limit)

@@ -15,11 +15,13 @@ import (
 func (b *brokerModel) uncordon() {
 	b.Cordoned = false
 	b.LogDirs = slices.Clone(b.LogDirs) // The snapshot must not change.
+	// The cordon is a list of log dirs. A drain appends to that list, and apply later restores the old list, which
+	// only the journal knows. But if there are several entries, as in "/a,/b", then "/a" was in the old list. So that
+	// log dir stays cordoned.
+	cordonedPaths := b.Config[state.CordonConfig].Value
 	for i := range b.LogDirs {
-		// A drain appends to the list of log dirs that were already cordoned, and apply restores that list
-		// afterwards. Only the journal knows how long the old list was. But if the config has several
-		// entries, the first one was in the old list, so that log dir stays cordoned.
-		b.LogDirs[i].Cordoned = strings.HasPrefix(b.Config[state.CordonConfig].Value, b.LogDirs[i].Path+",")
+		isFirstOfSeveral := strings.HasPrefix(cordonedPaths, b.LogDirs[i].Path+",")
+		b.LogDirs[i].Cordoned = isFirstOfSeveral
 	}
 }
 
@@ -38,7 +40,9 @@ func (b *brokerModel) closeLogDirs(blocks config.LogDirs) {
 		// Until it restarts, a broker never copies a partition that it had in a failed log dir. Once those
 		// partitions are rebuilt elsewhere, nothing shows which they were. So the whole broker gets no new
 		// replicas.
-		b.noNewReplicas = b.noNewReplicas || dir.Offline || !hasOpenDir
+		if dir.Offline || !hasOpenDir {
+			b.noNewReplicas = true
+		}
 	}
 }
 
@@ -58,7 +62,8 @@ func (b *brokerModel) replacesFailed(p *state.Partition) bool {
 	path := p.LogDirs.On(b.ID)
 	declared := false
 	for _, d := range b.LogDirs {
-		if !d.Offline || (path != "" && d.Path != path) {
+		mayHoldReplica := path == "" || d.Path == path
+		if !d.Offline || !mayHoldReplica {
 			continue
 		}
 		if !b.logDirBlocks.At(d.Path).Empties() {

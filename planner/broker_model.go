@@ -71,7 +71,7 @@ func (b *brokerModel) declare(d *config.Broker) {
 	}
 }
 
-// isAllowedToLead reports whether no block, in or outside of the scope, has leaders = false for the broker.
+// isAllowedToLead reports whether the configuration lets the broker lead. Blocks outside of the scope count too.
 func (b *brokerModel) isAllowedToLead() bool { return !b.demoted && !b.demotedOutsideScope }
 
 // isFitToLead reports whether the broker is allowed to lead a partition, and Kafka can elect it. The broker can have
@@ -80,7 +80,7 @@ func (b *brokerModel) isFitToLead(p *state.Partition) bool {
 	return b.isAllowedToLead() && b.ReplicaState(p).CanLead()
 }
 
-// isDown reports whether a broker does not run, and is expected back.
+// isDown reports whether a broker does not run, and keeps its replicas. It is false for a dead or draining broker.
 func (b *brokerModel) isDown() bool { return !b.Alive && !b.drains }
 
 // isEligibleOnceBack reports whether a broker is down, and would be eligible again once it is back.

@@ -32,13 +32,13 @@ func brokerLoads(topo *topology, s *state.Snapshot) []plans.Load {
 	for i := range s.Topics {
 		for j := range s.Topics[i].Partitions {
 			p := &s.Topics[i].Partitions[j]
-			for k, b := range p.Target() {
-				load := &out[topo.broker(b).index]
+			for position, id := range p.Target() {
+				load := &out[topo.broker(id).index]
 				load.Replicas++
 				if p.Size.Known {
 					load.Bytes += p.Size.Bytes
 				}
-				if k == 0 {
+				if position == 0 {
 					load.Leaders++
 				}
 			}

@@ -5,24 +5,23 @@ import (
 	"ballast/state"
 )
 
-// addUsage adds disk use and traffic to the broker table, and returns the forecast of the disks with the plan. The
-// plan must already have its estimate, and the table its bytes. For a broker that gets copies, the disk use
-// includes what producers write while the plan is applied.
+// addUsage adds disk use and traffic to the broker table, and returns the forecast of the disks with the plan. For a
+// broker that gets copies, the disk use includes what producers write during the run. Call estimateRun first.
 func addUsage(c *clusterModel, after *state.Snapshot, p *plans.Plan) *state.DiskForecast {
 	live := c.snapshot
 	networkBefore, networkAfter := live.NetworkUsage(live), live.NetworkUsage(after)
 	// The forecast without the plan still counts the moves in flight as ended.
-	without := state.NewDiskForecast(live, newReplay(live, c.topology).snapshot(), c.declared.DiskOf)
-	with := state.NewDiskForecast(live, after, c.declared.DiskOf)
+	withoutPlan := state.NewDiskForecast(live, newReplay(live, c.topology).snapshot(), c.declared.DiskOf)
+	withPlan := state.NewDiskForecast(live, after, c.declared.DiskOf)
 	for i := range p.Brokers {
 		row := &p.Brokers[i]
 		row.Before.Usage = networkBefore[row.ID]
 		row.After.Usage = networkAfter[row.ID]
-		disk := with.Broker(row.ID)
+		disk := withPlan.Broker(row.ID)
 		if disk == nil {
 			continue
 		}
-		before := without.Broker(row.ID).Planned
+		before := withoutPlan.Broker(row.ID).Planned
 		row.Before.DiskPercent = disk.Percent(before)
 		if !disk.MovesUnknownSizes {
 			var written int64
@@ -35,5 +34,5 @@ func addUsage(c *clusterModel, after *state.Snapshot, p *plans.Plan) *state.Disk
 			row.After.DiskPercent = disk.Percent(disk.Planned + written)
 		}
 	}
-	return with
+	return withPlan
 }

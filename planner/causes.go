@@ -13,10 +13,12 @@ import (
 // change, such as "broker.3". Scopes and merges use causes. A reason names the rule behind a change, such as
 // "rack", for the readers of a plan.
 
-// causesOf attributes each copy of an assignment to one cause. Brokers that replicas must leave come
-// first, then the balance block, and the remaining copies belong to the topic itself. An assignment
-// without copies counts as one copy. The topic's own copies are usually not listed, as plans.Assignment
-// describes.
+// causesOf returns the value of plans.Assignment.Causes: at most one cause per copy. An assignment without copies
+// counts as one copy. Brokers that replicas must leave come first, and then the balance block. If the topic's own
+// declaration starts moves, the remaining copies belong to the topic, and are not listed.
+//
+// For example, [1 2] -> [1 3 4] has two copies. If broker 2 drains and the topic asks for a third replica, the
+// result is only "broker.2".
 func causesOf(c *clusterModel, t *topicModel, a *plans.Assignment) []plans.Address {
 	var causes []plans.Address
 	p := &t.live.Partitions[a.Partition]
@@ -34,17 +36,18 @@ func causesOf(c *clusterModel, t *topicModel, a *plans.Assignment) []plans.Addre
 	if a.EndsDemotion() {
 		causes = append(causes, plans.BrokerAddress(promotedBy(c.topology, t, p, a.After).ID))
 	}
-	charges := max(1, a.Copies())
+	maxCauses := max(1, a.Copies())
 	if balanced, ok := t.balanced[a.Partition]; ok {
+		forBalance := balanced.Copies
 		if state.SameSet(a.Before, a.After) {
-			balanced.Copies = 1 // A change of the leader counts like one copy.
+			forBalance = 1 // A change of the leader counts like one copy.
 		}
-		causes = append(causes, slices.Repeat([]plans.Address{plans.BalanceAddress}, balanced.Copies)...)
+		causes = append(causes, slices.Repeat([]plans.Address{plans.BalanceAddress}, forBalance)...)
 	}
-	for len(causes) < charges && !t.startsMoves() {
+	for len(causes) < maxCauses && !t.startsMoves() {
 		causes = append(causes, otherCause(c, t, causes))
 	}
-	return causes[:min(len(causes), charges)]
+	return causes[:min(len(causes), maxCauses)]
 }
 
 // demotedBy returns the brokers with leaders = false that lead a partition now, or that must move back in its list.
@@ -54,8 +57,10 @@ func demotedBy(topo *topology, t *topicModel, a *plans.Assignment) []state.Broke
 			return false
 		}
 		reordered := unmovedList(topo, t, &t.live.Partitions[a.Partition])
-		movesBack := max(slices.Index(reordered, id), slices.Index(a.After, id)) > slices.Index(a.Before, id)
-		return id == a.LeaderBefore || id == topo.firstAlive(a.Before) || movesBack
+		oldPosition := slices.Index(a.Before, id)
+		movesBack := slices.Index(reordered, id) > oldPosition || slices.Index(a.After, id) > oldPosition
+		leads := id == a.LeaderBefore || id == topo.firstAlive(a.Before)
+		return leads || movesBack
 	})
 }
 
@@ -72,7 +77,8 @@ func promotedBy(topo *topology, t *topicModel, p *state.Partition, after []state
 		return nil
 	}
 	for i, id := range after {
-		if b := topo.broker(id); b.promoted && i < slices.Index(before, id) {
+		movesForward := i < slices.Index(before, id)
+		if b := topo.broker(id); b.promoted && movesForward {
 			return b
 		}
 	}
@@ -104,10 +110,13 @@ func causeInFlight(c *clusterModel, t *topicModel, p *state.Partition, ours bool
 	}
 	onlyReplaces := len(p.Adding) == len(p.Removing)
 	for _, id := range p.Removing {
-		if b := c.broker(id); b.drains || b.evicts(p) || b.logDirBlocks.At(b.LogDirOf(p)).Drain {
+		b := c.broker(id)
+		inDrainingLogDir := b.logDirBlocks.At(b.LogDirOf(p)).Drain
+		if b.drains || b.evicts(p) || inDrainingLogDir {
 			return plans.BrokerAddress(id)
 		}
 	}
+	// A broker that gets no new replicas is usually being drained outside of the scope.
 	isClosed := func(id state.BrokerID) bool { return c.broker(id).noNewReplicas }
 	servesOtherDrain := slices.ContainsFunc(p.Removing, isClosed)
 	switch {
@@ -132,7 +141,7 @@ func reasonsFor(c *clusterModel, t *topicModel, p *state.Partition, before, afte
 			forced = append(forced, reason)
 		}
 	}
-	pinned := t.want != nil && t.want.Replicas.Pin[p.ID] != nil
+	pinned := t.isPinned(p.ID)
 	balanced, byBalance := t.balanced[p.ID]
 	sameBrokers := len(added)+len(removed) == 0
 	preferredMovesBack := slices.Contains(after, before[0]) && after[0] != before[0]
@@ -166,7 +175,8 @@ func reasonsFor(c *clusterModel, t *topicModel, p *state.Partition, before, afte
 	}
 	addIf(pinned, plans.ReasonPin)
 	addIf(len(before) != len(after), plans.ReasonReplicationFactor)
-	reasons = append(reasons, slices.Compact(slices.Sorted(slices.Values(forced)))...)
+	slices.Sort(forced)
+	reasons = append(reasons, slices.Compact(forced)...)
 	addIf(forSpread && broken.isSite(), plans.ReasonSite)
 	addIf(forSpread && !broken.isSite(), plans.ReasonRack)
 	addIf(forBalance || forEvenTopic, plans.ReasonBalance)

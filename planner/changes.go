@@ -13,7 +13,7 @@ import (
 // This file turns the topics and their placement into the changes of the plan document.
 
 // planChanges compares every topic with its declaration and its placement, and returns the changes. It
-// also sets the field change of each topic.
+// also sets topicModel.change, and rejects the topics that fail checkMinISRWithBrokersDown.
 func planChanges(c *clusterModel, topics []*topicModel) []plans.Change {
 	found := make([]*plans.Change, len(topics))
 	lists.InParallel(len(topics), func(i int) {
@@ -131,7 +131,8 @@ func newAssignment(
 	a.Interim = demotionOf(c, t, p, after)
 	markReplacement(c, t, p, &a)
 	reordersRunningMove := p.InFlight() && a.Interim != nil && state.SameSet(before, after)
-	if a.Origin != nil || a.Retargets || reordersRunningMove {
+	replacesRunningMove := a.Origin != nil || a.Retargets
+	if replacesRunningMove || reordersRunningMove {
 		a.Reasons = []plans.Reason{plans.ReasonTakeover}
 	} else if p.InFlight() {
 		a.Reasons = []plans.Reason{plans.ReasonInFlight}
@@ -164,16 +165,16 @@ func brokerChanges(topo *topology) (out []plans.Broker) {
 }
 
 // temporaryMinISRs returns the topics whose min.insync.replicas apply lowers during their copies.
-func temporaryMinISRs(c *clusterModel, topics []*topicModel) (holds []plans.TemporaryMinISR) {
+func temporaryMinISRs(c *clusterModel, topics []*topicModel) (out []plans.TemporaryMinISR) {
 	for _, t := range topics {
 		if t.change == nil || t.live == nil {
 			continue
 		}
-		if h := plans.TemporaryMinISRFor(t.change, c.snapshot, c.configs.minISR(t.live.Config)); h != nil {
-			holds = append(holds, *h)
+		if lowered := plans.TemporaryMinISRFor(t.change, c.snapshot, c.configs.minISR(t.live.Config)); lowered != nil {
+			out = append(out, *lowered)
 		}
 	}
-	return holds
+	return out
 }
 
 // declaredPlacementRules returns a topic's placement rules for the plan document, such as "replicas.racks" with
@@ -210,12 +211,12 @@ func markDataLoss(c *clusterModel, t *topicModel) {
 	}
 	transition := plans.NewConfigTransition(t.live, t.change.Config, c.configs.inheritance)
 	for i := range t.change.Config {
-		k := &t.change.Config[i]
-		k.SetLoss(transition.Loss(k.Name))
+		configChange := &t.change.Config[i]
+		configChange.SetLoss(transition.Loss(configChange.Name))
 		// An inherited value is the default of whichever broker answered. If the brokers' defaults differ, the old
 		// value is unknown, and the plan must say so when it asks for consent.
-		if _, known := transition.Before(k.Name); !known && k.LosesData() {
-			k.Before = nil
+		if _, known := transition.Before(configChange.Name); !known && configChange.LosesData() {
+			configChange.Before = nil
 		}
 	}
 	t.change.AllowDataLoss = t.change.LosesData() && t.want.AllowDataLoss.Covers(t.change.NeededConsent())

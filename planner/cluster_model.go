@@ -61,14 +61,15 @@ func (c *clusterModel) excludedBy(want *config.Topic, b *brokerModel) plans.Reas
 		return plans.ReasonRackSet
 	case rules.Brokers != nil && !slices.Contains(rules.Brokers, b.ID):
 		return plans.ReasonBrokerSet
-	case rules.Class == "":
-		return ""
+	case rules.Class != "" && !b.isInClass(classOf(c.config, want)):
+		return plans.ReasonClass
 	}
-	class := classOf(c.config, want)
-	if class != nil && (slices.Contains(class.Brokers, b.ID) || slices.Contains(class.Racks, b.Rack)) {
-		return ""
-	}
-	return plans.ReasonClass
+	return ""
+}
+
+// isInClass reports whether a class names the broker or its rack. A nil class has no brokers.
+func (b *brokerModel) isInClass(class *config.BrokerClass) bool {
+	return class != nil && (slices.Contains(class.Brokers, b.ID) || slices.Contains(class.Racks, b.Rack))
 }
 
 // ineligibility is why a topic cannot get new replicas on a broker. It completes the sentence "The broker is …".

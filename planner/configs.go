@@ -61,7 +61,13 @@ func (r configResolver) changes(t *topicModel) []plans.ConfigChange {
 	if !t.followsDeclaration() || unreadable {
 		return nil
 	}
-	var out []plans.ConfigChange
+	out := append(r.overridesToSet(t), r.overridesToReset(t)...)
+	slices.SortFunc(out, func(a, b plans.ConfigChange) int { return cmp.Compare(a.Name, b.Name) })
+	return out
+}
+
+// overridesToSet returns a change for each declared config that is not yet an override with the declared value.
+func (r configResolver) overridesToSet(t *topicModel) (out []plans.ConfigChange) {
 	live := orEmpty(t.live).Config
 	for key, value := range t.want.Config {
 		set := plans.ConfigChange{Name: key, After: &value, AfterSource: state.SourceTopic}
@@ -80,7 +86,12 @@ func (r configResolver) changes(t *topicModel) []plans.ConfigChange {
 			out = append(out, set)
 		}
 	}
-	for key, now := range live {
+	return out
+}
+
+// overridesToReset returns a change for each override that the topic's block lacks, if the plan can reset it.
+func (r configResolver) overridesToReset(t *topicModel) (out []plans.ConfigChange) {
+	for key, now := range orEmpty(t.live).Config {
 		_, isDeclared := t.want.Config[key]
 		if isDeclared || !t.changesConfig(key) || now.Source != state.SourceTopic {
 			continue
@@ -100,7 +111,6 @@ func (r configResolver) changes(t *topicModel) []plans.ConfigChange {
 		}
 		out = append(out, reset)
 	}
-	slices.SortFunc(out, func(a, b plans.ConfigChange) int { return cmp.Compare(a.Name, b.Name) })
 	return out
 }
 

@@ -8,6 +8,7 @@ import (
 	"ballast/config"
 	"ballast/config/specialtopics"
 	"ballast/config/topicconfig"
+	"ballast/internal/lists"
 	"ballast/planner/placement"
 	"ballast/planner/plans"
 	"ballast/state"
@@ -77,7 +78,8 @@ func undeclaredChange(c *clusterModel, t *topicModel, change *plans.Change) stri
 	if changesPartitions && change.Hosted != c.config.Cluster.Hosted {
 		return "ignores place_replicas for"
 	}
-	if specialtopics.IsKafkasOwn(t.name) && (change.Action != plans.Update || change.Partitions != nil) {
+	keepsPartitionCount := change.Action == plans.Update && change.Partitions == nil
+	if specialtopics.IsKafkasOwn(t.name) && !keepsPartitionCount {
 		return "breaks Kafka's own"
 	}
 	if change.Action == plans.Delete {
@@ -86,7 +88,8 @@ func undeclaredChange(c *clusterModel, t *topicModel, change *plans.Change) stri
 		}
 		return ""
 	}
-	if t.role != roleDeclared && (change.Action == plans.Create || change.Partitions != nil) {
+	createsPartitions := change.Action == plans.Create || change.Partitions != nil
+	if createsPartitions && t.role != roleDeclared {
 		return "changes"
 	}
 	if !t.followsDeclaration() && len(change.Config) > 0 {
@@ -110,7 +113,7 @@ func undeclaredChange(c *clusterModel, t *topicModel, change *plans.Change) stri
 		a := change.Assignments[i]
 		what := undeclaredMove(c, t, change.Action, &a)
 		if a.Origin != nil {
-			// Apply cancels the move to Before, so the move from the replicas before that must be allowed, too.
+			// Apply cancels the running move Origin -> Before. So the move Origin -> After must be allowed, too.
 			a.Before = a.Origin
 			what = cmp.Or(what, undeclaredMove(c, t, change.Action, &a))
 		}
@@ -137,8 +140,8 @@ func undeclaredMove(c *clusterModel, t *topicModel, action plans.Action, a *plan
 		return "" // Only the leader changes.
 	}
 	isBeingEmptied := func(id state.BrokerID) bool { return c.broker(id).drains || len(c.broker(id).logDirBlocks) > 0 }
-	lacksUndrain := func(id state.BrokerID) bool { return !c.config.DeclaredBroker(id).Undrain }
-	endsDrain := a.OnlyCancels() && !slices.ContainsFunc(added, lacksUndrain)
+	hasUndrain := func(id state.BrokerID) bool { return c.config.DeclaredBroker(id).Undrain }
+	endsDrain := a.OnlyCancels() && lists.All(added, hasUndrain)
 	switch {
 	case t.want == nil: // Without rules, replicas can only leave brokers that are being emptied.
 		canMove := slices.Contains([]topicRole{roleLeavesDraining, roleLeavesDead, roleAbsent, roleBroken}, t.role)
@@ -146,14 +149,17 @@ func undeclaredMove(c *clusterModel, t *topicModel, action plans.Action, a *plan
 		if !canMove || len(added) != len(removed) || !hasCause {
 			return "moves replicas of"
 		}
-	case t.want.Replicas.Pin[a.Partition] != nil: // A pin replaces all other rules.
+	case t.isPinned(a.Partition): // A pin replaces all other rules.
 		if !state.SameSet(t.want.Replicas.Pin[a.Partition], a.After) {
 			return "does not follow the pins of"
 		}
 		return ""
-	case len(a.Before) == 0 && action == plans.Update: // Kafka gives an added partition as many replicas as partition 0.
 	case len(a.After) != len(a.Before) && len(a.After) != t.want.ReplicationFactor:
-		return "changes the number of replicas of"
+		// An added partition must have as many replicas as partition 0, whatever the declared factor is.
+		isAddedPartition := len(a.Before) == 0 && action == plans.Update
+		if !isAddedPartition {
+			return "changes the number of replicas of"
+		}
 	}
 	for _, id := range added {
 		if b := c.broker(id); b.Unregistered || b.drains || !c.allows(t.want, b) {
@@ -182,7 +188,9 @@ func declaredRackBounds(c *clusterModel, want *config.Topic) []placement.Bound {
 		rules.RackSpread, _ = rackRule(c, want)
 		rules.PerRack = perRack(c.topology, want)
 	}
-	bounds := rules.Bounds(c.domains, maxBrokers, make([]int16, c.domains.Len()))
+	const unlimitedReplicas = maxBrokers
+	noEligibleBrokers := make([]int16, c.domains.Len())
+	bounds := rules.Bounds(c.domains, unlimitedReplicas, noEligibleBrokers)
 	if rules.RackSpread == placement.SpreadDistinct {
 		bounds[c.domains.NoRack()].Max = 1
 	}

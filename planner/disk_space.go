@@ -75,21 +75,22 @@ func (l *layout) reserveUnlocated(space brokerSpace) {
 	if !known {
 		return
 	}
-	// freeInDirs is what the log dirs would have free if only the located data counted. The broker's own figure, free,
-	// also counts the rest.
-	var freeInDirs, weights int64
+	// The broker's figure, free, accounts for all data. freeInDirs accounts only for data whose log dir is known.
+	var freeInDirs, totalWeight int64
+	weightOf := func(d *logdirs.Dir) int64 { return max(1, d.FreeAtStart()) }
 	open := l.OpenDirs()
 	for _, d := range open {
 		freeInDirs += d.Total - l.before(d).used - l.before(d).leftToCopy
-		weights += max(1, d.FreeAtStart())
+		totalWeight += weightOf(d)
 	}
+	unlocated := freeInDirs - free
 	for _, d := range open {
 		switch {
 		case l.Fixed: // Kafka chooses the log dirs, so each is left with an equal part of the free space.
 			d.Reserved = d.FreeAtEnd() - free/int64(len(open))
-		case freeInDirs > free || space.free.Known:
-			share := float64(max(1, d.FreeAtStart())) / float64(weights)
-			d.Reserved = int64(share * float64(freeInDirs-free))
+		case unlocated > 0 || space.free.Known: // A negative amount counts only if the broker reports its free space.
+			share := float64(weightOf(d)) / float64(totalWeight)
+			d.Reserved = int64(share * float64(unlocated))
 		}
 	}
 }
@@ -126,7 +127,7 @@ func spaceOf(c *clusterModel, b *brokerModel) brokerSpace {
 	return brokerSpace{capacity: capacity.Bytes, free: free}
 }
 
-// sumOfLogDirs adds up one size of the log dirs that accept replicas.
+// sumOfLogDirs adds up a size, such as the free bytes, over the log dirs that accept replicas.
 // If ballast cannot choose log dirs, Kafka gives each the same number of replicas. Then every log dir counts only
 // as much as the smallest.
 func sumOfLogDirs(c *clusterModel, b *brokerModel, size func(state.LogDir) state.Size) (sum state.Size) {
@@ -154,26 +155,28 @@ func (s brokerSpace) freeAfterArrivals(use diskUse) (free int64, known bool) {
 		return s.capacity - use.total, s.capacity > 0
 	}
 	free = s.free.Bytes - use.arriving - s.toRefill(use)
-	// If a copy reports no progress, the used space that no other replica explains is taken as the part that has
-	// arrived. If that space exceeds the copy's size, the disk also holds other data, and nothing can be
-	// concluded.
-	unexplained := s.capacity - use.total - free
-	if s.capacity > 0 && unexplained > 0 && unexplained <= use.arrivingUnreported {
+	// A copy that reports no progress was just subtracted in full, although a part may be on the disk already.
+	// That part shows as used space that no replica explains. If more space is unexplained than such copies can
+	// take, the disk also holds other data, and nothing is corrected.
+	expectedFree := s.capacity - use.total
+	unexplained := expectedFree - free
+	mayHaveArrived := 0 < unexplained && unexplained <= use.arrivingUnreported
+	if s.capacity > 0 && mayHaveArrived {
 		free += unexplained
 	}
 	return free, true
 }
 
-// toRefill returns the bytes that the replicas which are out of sync must still fetch. For replicas that report no
-// size, it estimates that from how much less space is used than all replicas need.
+// toRefill returns the bytes that the replicas which are out of sync must still fetch. Some of them may report no
+// size. If the disk holds less than expected, those replicas are assumed to lack the difference.
 func (s brokerSpace) toRefill(use diskUse) int64 {
 	if !s.free.Known || s.capacity == 0 {
 		return use.behind
 	}
 	expectedUse := use.total - use.arriving - use.behind
 	actualUse := s.capacity - s.free.Bytes
-	missing := expectedUse - actualUse
-	return use.behind + min(use.behindUnreported, max(0, missing))
+	missing := max(0, expectedUse-actualUse)
+	return use.behind + min(missing, use.behindUnreported)
 }
 
 // isRefilling reports whether a broker lacks more than a tenth of its data, as after it has lost a disk.
@@ -207,7 +210,8 @@ func diskUses(topo *topology, topics []*topicModel) []diskUse {
 			for _, id := range p.Replicas {
 				at := topo.broker(id).index
 				dir := topo.brokers[at].LogDir(p.LogDirs.On(id))
-				if !slices.Contains(p.Offline, id) && (dir == nil || dir.AcceptsReplicas()) {
+				inClosedDir := dir != nil && !dir.AcceptsReplicas()
+				if !slices.Contains(p.Offline, id) && !inClosedDir {
 					uses[at].add(p, &topo.brokers[at].Broker, t.isDeleted())
 				}
 			}

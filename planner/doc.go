@@ -21,8 +21,18 @@
 //	policy_input.go the policies that the configuration declares
 //
 // A broker is identified by its state.BrokerID, or by its index in topology.brokers, which is an int16.
-// A broker is eligible for a topic if it can get new replicas of it. The scope is the part of the
-// configuration that a plan may act on: -target limits it to some addresses or settings, and a merge to single keys.
+// Topics are sorted by name, and a partition's id is its index. The comments use these terms:
+//
+//	eligible  a broker is eligible for a topic if the broker can get new replicas of that topic
+//	scope     the part of the configuration that a plan can act on; -target limits the scope to some
+//	          addresses or settings, and a merge limits it to single keys
+//	list      the ordered replicas of a partition, such as [1 2 3]; the first is the preferred leader
+//	pin       a list that the configuration declares for one partition
+//	move      the reassignment of a partition; a move is in flight if Kafka has already started it
+//	copy      a replica that a move adds: [1 2 3] -> [1 4 5] has two copies
+//	down      a broker that does not run; a dead broker is also declared never to come back
+//	demoted   a broker with leaders = false; a promoted one has leaders = true
+//	domain    a rack or a site; its bounds are the fewest and the most replicas that a partition can have there
 //
 // Package plans has the plan document and the order of its steps. Before a saved plan is
 // applied, declared.go compares it with the configuration, and policies.go with its policies.

@@ -17,6 +17,9 @@ import (
 
 // This file simulates the moves of a plan, to estimate how long they take and how full the disks get meanwhile.
 
+// unknownSize stands for a partition size that the snapshot lacks, in the input of packages schedule and placement.
+const unknownSize = -1
+
 // move is the reassignment of an existing partition, as package schedule sees it.
 type move struct {
 	schedule.Move
@@ -99,22 +102,24 @@ func newMove(c *clusterModel, t *topicModel, a *plans.Assignment) move {
 		leader = a.Interim[0]
 	}
 	m := schedule.Move{
-		Bytes:     -1,
+		Bytes:     unknownSize,
 		Source:    schedule.None,
 		NewLeader: leader != state.NoLeader && !slices.Contains(a.After, leader),
 		WriteRate: p.WriteRate.BytesPerSecond,
 	}
-	brokers := make([]int32, 0, max(len(a.Before), len(a.After)))
-	without := func(list, other []state.BrokerID) []int32 {
-		first := len(brokers)
+	// To and From are parts of one buffer, which saves an allocation per move.
+	buffer := make([]int32, 0, max(len(a.Before), len(a.After)))
+	indexesWithout := func(list, other []state.BrokerID) []int32 {
+		start := len(buffer)
 		for _, id := range list {
 			if !slices.Contains(other, id) {
-				brokers = append(brokers, int32(topo.broker(id).index))
+				buffer = append(buffer, int32(topo.broker(id).index))
 			}
 		}
-		return slices.Clip(brokers[first:])
+		return slices.Clip(buffer[start:])
 	}
-	m.To, m.From = without(a.After, before), without(before, a.After)
+	m.To = indexesWithout(a.After, before)
+	m.From = indexesWithout(before, a.After)
 	m.Need = needOf(c, t, p, topo.countOnline(p, before), topo.countOnline(p, a.After))
 	// The move need not restore writes if the plan does so first, by lowering the min ISR.
 	m.Unwritable = m.Unwritable && !c.snapshot.Writable(p, minISRDuringMoves(c, t))
@@ -256,15 +261,16 @@ func addRepairTimes(e *plans.Estimate, sim *simulation) {
 }
 
 // slowStartSeconds returns the extra time that apply needs if it copies partitions that have producers. It
-// first measures their write delay, and then raises the rate gradually. The two constants are the
-// durations of these phases in seconds.
+// first measures their write delay, and then raises the rate gradually.
 func slowStartSeconds(p *plans.Plan, sim *simulation) float64 {
-	const baseline, ramp = 1.5, 8
+	const measuringSeconds, rampSeconds = 1.5, 8
 	isWritten := func(m *move) bool { return len(m.To) > 0 && m.WriteRate > 0 }
-	if p.Apply.BytesPerSecond == 0 || p.Apply.MaxWriteDelay == 0 || !slices.ContainsFunc(sim.moves, isWritten) {
+	adaptsRate := p.Apply.BytesPerSecond != 0 && p.Apply.MaxWriteDelay != 0
+	if !adaptsRate || !slices.ContainsFunc(sim.moves, isWritten) {
 		return 0
 	}
-	return baseline + min(ramp, ramp*sim.Seconds)
+	// Copies that take under a second at the full rate end before the ramp does.
+	return measuringSeconds + min(rampSeconds, rampSeconds*sim.Seconds)
 }
 
 // slowCopies returns the partitions whose copies may never catch up with their producers. The argument is

@@ -88,7 +88,7 @@ func Explain(d *config.Desired, s *state.Snapshot, o Options, name string, parti
 	validateTopics(c, topics, o.Refused, r)
 	place(c, topics)
 	planChanges(c, topics)
-	t := &topicModel{}
+	t := &topicModel{} // An unknown topic matches none of the cases below.
 	if i := slices.IndexFunc(topics, func(t *topicModel) bool { return t.name == name }); i >= 0 {
 		t = topics[i]
 	}
@@ -146,13 +146,13 @@ func explainPartition(c *clusterModel, topics []*topicModel, t *topicModel, part
 				continue
 			}
 			a := alternativeOn(c, t, e, id, other)
-			spared := sparedBy(c, t, partition, id)
-			switch {
-			case !a.needsNoExtraCopy(): // The verdict already names the rule or the extra copy.
-			case spared != nil && spared.Broker == other.index:
-				a.Verdict += fmt.Sprintf("its disk would be %.0f %% full", 100*spared.UsedWithCopy)
-			default: // The broker is allowed and needs no extra copy, so the load has decided.
-				a.Verdict += loadIfMoved(id, other.ID)
+			// If neither a rule nor an extra copy speaks against the broker, its disk or its load has decided.
+			if a.isContender() {
+				if spared := sparedBy(c, t, partition, id); spared != nil && spared.Broker == other.index {
+					a.Verdict += fmt.Sprintf("its disk would be %.0f %% full", 100*spared.UsedWithCopy)
+				} else {
+					a.Verdict += loadIfMoved(id, other.ID)
+				}
 			}
 			replica.Others = append(replica.Others, a)
 		}
@@ -162,9 +162,10 @@ func explainPartition(c *clusterModel, topics []*topicModel, t *topicModel, part
 	return e
 }
 
-func (a Alternative) needsNoExtraCopy() bool { return a.Allowed && a.Copies <= 0 }
+// isContender reports whether the broker is allowed, and needs no more copies than the plan's choice.
+func (a Alternative) isContender() bool { return a.Allowed && a.Copies <= 0 }
 
-// sparedBy returns the fuller disk that a partition's copy to a broker spares, or nil.
+// sparedBy returns the fuller disk that placement avoided by sending a partition's copy to the receiver, or nil.
 func sparedBy(c *clusterModel, t *topicModel, partition int32, receiver state.BrokerID) *placement.SparedDisk {
 	for i, s := range t.spared {
 		if s.Partition == partition && s.Receiver == c.broker(receiver).index {
@@ -190,7 +191,7 @@ func whyThere(c *clusterModel, t *topicModel, r *ExplainedReplica, partition int
 			100*spared.ReceiverUsed, c.brokers[spared.Broker].ID, 100*spared.UsedWithCopy)
 	case byBalance:
 		return "it brings the brokers closer to their share of " + shownMeasure(balanced.Serves).Words()
-	case slices.ContainsFunc(r.Others, Alternative.needsNoExtraCopy):
+	case slices.ContainsFunc(r.Others, Alternative.isContender):
 		return "it is the best place for an even load of replicas, leaders and bytes, among brokers with enough disk space"
 	}
 	return "every other allowed broker would need more copies"
@@ -284,7 +285,7 @@ func alternativeOn(c *clusterModel, t *topicModel, e *Explanation, b state.Broke
 	case 1:
 		a.Verdict = "one more copy"
 	case -1:
-		a.Verdict = "one copy fewer, but "
+		a.Verdict = "one copy fewer, but " // explainPartition completes the sentence.
 	}
 	return a
 }

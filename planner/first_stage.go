@@ -11,6 +11,9 @@ import (
 
 // This file splits the repair of a partition that refuses writes into two stages. All copies of a partition share the
 // bandwidth of its leader, so writes come back sooner if the copies that they need run first.
+//
+// For example, brokers 2 and 3 are dead, and the min ISR is 2. The repair [1 2 3] -> [1 4 5] first moves to [1 4 3],
+// which restores writes with one copy.
 
 // planFirstStages sets plans.Assignment.FirstStage. A move stays whole if one of its brokers is short of disk space,
 // because the order of such copies is already fixed.
@@ -24,7 +27,7 @@ func planFirstStages(c *clusterModel, topics []*topicModel, disks *diskPlan) {
 			}
 			a.FirstStage = firstStageOf(c, t, a, received)
 			for _, id := range state.Without(a.FirstStage, a.Before) {
-				received[id] += max(a.CopySize().Bytes, 1)
+				received[id] += max(a.CopySize().Bytes, 1) // Empty partitions must spread out, too.
 			}
 		}
 	}
@@ -36,30 +39,34 @@ type bytesByBroker map[state.BrokerID]int64
 // the receivers that get the fewest bytes in other first stages, which the argument received counts.
 func firstStageOf(c *clusterModel, t *topicModel, a *plans.Assignment, received bytesByBroker) []state.BrokerID {
 	p := &t.live.Partitions[a.Partition]
-	needed := minISRDuringMoves(c, t) - len(p.ISR)
-	if needed < 1 || p.Leader == state.NoLeader || p.InFlight() {
+	neededForWrites := minISRDuringMoves(c, t) - len(p.ISR)
+	if neededForWrites < 1 || p.Leader == state.NoLeader || p.InFlight() {
 		return nil
 	}
-	isLost := func(id state.BrokerID) bool { return !c.broker(id).ReplicaState(p).Online() }
-	isUnusable := func(id state.BrokerID) bool { return c.broker(id).isRefusedInLists() }
+	isOffline := func(id state.BrokerID) bool { return !c.broker(id).ReplicaState(p).Online() }
+	isRefused := func(id state.BrokerID) bool { return c.broker(id).isRefusedInLists() }
 	added, removed := state.Without(a.After, a.Before), state.Without(a.Before, a.After)
 
-	// Each copy of the first stage replaces one lost replica. Those that Kafka refuses in a list must be among them.
-	lost := lists.Filter(removed, isLost)
-	unusable := lists.Filter(lost, isUnusable)
-	lost = slices.Concat(unusable, state.Without(lost, unusable))
-	copies := max(needed, len(unusable))
-	if copies >= len(added) || copies > len(lost) {
+	// Each copy of the first stage replaces one lost replica. The brokers that Kafka refuses in a list come first,
+	// because this stage must replace all of them.
+	lost := lists.Filter(removed, isOffline)
+	refused := lists.Filter(lost, isRefused)
+	lost = slices.Concat(refused, state.Without(lost, refused))
+	copies := max(neededForWrites, len(refused))
+	needsAllCopies := copies >= len(added)
+	if needsAllCopies || copies > len(lost) {
 		return nil
 	}
 	slices.SortStableFunc(added, func(x, y state.BrokerID) int { return cmp.Compare(received[x], received[y]) })
 	// The old replicas that the first stage does not replace stay in the list, in place of the later copies.
-	placeholders := slices.Concat(state.Without(removed, lost), lost[copies:])
-	first := slices.Concat(state.Without(a.After, added[copies:]), placeholders)
+	addedLater, replacedLater := added[copies:], lost[copies:]
+	placeholders := slices.Concat(state.Without(removed, lost), replacedLater)
+	first := slices.Concat(state.Without(a.After, addedLater), placeholders)
 
-	// Before Kafka 4.3, a move to a lost replica never ends. Only a list that drops a replica can replace it.
-	neverEnds := len(placeholders) == 0 && slices.ContainsFunc(first, isLost)
-	if neverEnds || slices.ContainsFunc(first, isUnusable) {
+	// Before Kafka 4.3, a move never ends if its list has an offline replica. The second stage can replace such a
+	// move only by dropping a replica, and without placeholders it drops none.
+	neverEnds := len(placeholders) == 0 && slices.ContainsFunc(first, isOffline)
+	if neverEnds || slices.ContainsFunc(first, isRefused) {
 		return nil
 	}
 	return first
@@ -68,7 +75,8 @@ func firstStageOf(c *clusterModel, t *topicModel, a *plans.Assignment, received 
 // isRefusedInLists reports whether Kafka is known to refuse a replica list that names the broker, once the plan has set
 // its cordons.
 func (b *brokerModel) isRefusedInLists() bool {
-	return b.Unregistered || b.Cordoned || (b.cordons != nil && *b.cordons)
+	getsCordon := b.cordons != nil && *b.cordons
+	return b.Unregistered || b.Cordoned || getsCordon
 }
 
 // minISRDuringMoves returns the min ISR of an existing topic while its partitions move, or 0 if it is unknown.
@@ -81,10 +89,12 @@ func appendStages(moves []move, c *clusterModel, t *topicModel, a *plans.Assignm
 	if a.FirstStage == nil {
 		return append(moves, newMove(c, t, a))
 	}
-	toFirst, fromFirst := *a, *a
-	toFirst.After, fromFirst.Before = a.FirstStage, a.FirstStage
-	first, second := newMove(c, t, &toFirst), newMove(c, t, &fromFirst)
+	firstStage, secondStage := *a, *a
+	firstStage.After = a.FirstStage
+	secondStage.Before = a.FirstStage
+	first, second := newMove(c, t, &firstStage), newMove(c, t, &secondStage)
+	// Both moves must point to the plan's assignment, and not to the temporary ones above.
 	first.assignment, second.assignment = a, a
-	second.Unwritable = false
+	second.Unwritable = false // The first stage has restored writes.
 	return append(moves, first, second)
 }

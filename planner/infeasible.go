@@ -66,7 +66,7 @@ func whyFrozen(topo *topology, t *topicModel, partition int32) (string, []diag.R
 	isCordoned := func(id state.BrokerID) bool { return topo.broker(id).Cordoned }
 	hasUnknownRack := func(id state.BrokerID) bool { return topo.broker(id).hasUnknownRack() }
 	switch {
-	case isLost(topo, p), awaitsFailedDisk(topo, p):
+	case lacksSource(topo, p):
 		return "it has no replica to copy from. Start its brokers, or repair their disks.", nil
 	case t.awaitsSpace[partition]:
 		return "no disk has the space for its lost replica. Add brokers, or free some space.", nil
@@ -175,8 +175,8 @@ func rejectInfeasible(c *clusterModel, problem *placement.Problem, t *topicModel
 		rule.problem = phrase.Brokers(awaited) + english.PluralWord(len(awaited), " is", " are") + " down"
 		advice = waitAdvice(awaited)
 		rule.relax = nil
-	} else if cordoned := brokersThatHelp(c, problem, t, c.brokersWhere(isCordoned)); len(cordoned) > 0 {
-		advice = fmt.Sprintf("To fix this, lift the cordon of %s. Otherwise, %s.", phrase.Brokers(cordoned), rule.fix)
+	} else if needed := brokersThatHelp(c, problem, t, c.brokersWhere(isCordoned)); len(needed) > 0 {
+		advice = fmt.Sprintf("To fix this, lift the cordon of %s. Otherwise, %s.", phrase.Brokers(needed), rule.fix)
 	}
 	t.reject("infeasible_"+string(in.Rule), source,
 		fmt.Sprintf("Cannot place %s of %s: %s (%d needed%s, %d possible)",

@@ -26,25 +26,26 @@ func keptBounds(topo *topology, p *placement.Partition, eligible []int16) []plac
 
 	// A rack that is down must not raise the limit of the other racks, or a restart would start moves. The same
 	// holds for a rack whose drain is outside of the scope.
-	absent := 0
+	absentBrokers := 0
 	if len(p.Replicas) == int(p.RF) {
 		isInAbsentRack := func(b *brokerModel) bool {
 			return (b.isDown() || b.noNewReplicas) && eligibleIn[b.rackIndex] == 0
 		}
-		absent = len(topo.brokersWhere(isInAbsentRack))
+		absentBrokers = len(topo.brokersWhere(isInAbsentRack))
 	}
-	racks := bounds[:len(topo.racks)]
+	// Racks come first among the domains, so a rack's index is also its index in bounds and eligibleIn.
 	switch {
 	case mustKeepRacks(topo, p, eligible):
-		for rack := range racks {
-			racks[rack] = placement.Exactly(evenest[rack])
+		for rack := range topo.racks {
+			bounds[rack] = placement.Exactly(evenest[rack])
 		}
-	case absent > 0:
-		inUse := len(lists.Filter(eligibleIn[:len(racks)], func(brokers int16) bool { return brokers > 0 }))
+	case absentBrokers > 0:
+		eligibleByRack := eligibleIn[:len(topo.racks)]
+		usableRacks := len(lists.Filter(eligibleByRack, func(brokers int16) bool { return brokers > 0 }))
 		// Each absent broker counts as one more rack that takes its share of the replicas.
-		evenShare := placement.Exactly(p.RF).Split(inUse + absent)
-		for rack := range racks {
-			racks[rack].Max = min(racks[rack].Max, evenShare.Max)
+		evenShare := placement.Exactly(p.RF).Split(usableRacks + absentBrokers)
+		for rack := range topo.racks {
+			bounds[rack].Max = min(bounds[rack].Max, evenShare.Max)
 		}
 	}
 	return widenToInclude(bounds, evenest)
@@ -82,12 +83,12 @@ func evenestSpread(topo *topology, p *placement.Partition, eligible []int16) []i
 		return held
 	}
 	candidates := lists.Filter(eligible, func(at int16) bool { return !slices.Contains(p.Replicas, at) })
-	unused := lists.Map(candidates, rackOf)
-	for n := len(staying); n < int(p.RF) && len(unused) > 0; n++ {
-		rack := slices.MinFunc(unused, byReplicas)
+	openRacks := lists.Map(candidates, rackOf) // A rack appears once for each of its candidates.
+	for n := len(staying); n < int(p.RF) && len(openRacks) > 0; n++ {
+		rack := slices.MinFunc(openRacks, byReplicas)
 		topo.domains.Add(held, rack, 1)
-		at := slices.Index(unused, rack)
-		unused = slices.Delete(unused, at, at+1)
+		at := slices.Index(openRacks, rack)
+		openRacks = slices.Delete(openRacks, at, at+1)
 	}
 	return held
 }

@@ -14,8 +14,9 @@ import (
 // This file orders replica lists for demotions and leader rules. If these allow several orders, package
 // placement chooses one.
 
-// openLeaderChoices marks the partitions that placement can reorder, either to replace a temporary leader or
-// to end a demotion. It reports whether it marked any.
+// openLeaderChoices marks the partitions whose lists placement can reorder, and reports whether it marked any. There
+// are two reasons to reorder: a preferred leader is lost or demoted and needs a successor, or a broker with
+// leaders = true gets leaders back.
 func openLeaderChoices(topo *topology, t *topicModel, partitions []placement.Partition) (found bool) {
 	if !t.changeable() {
 		return false
@@ -54,7 +55,7 @@ func needsNewLeader(topo *topology, t *topicModel, live *state.Partition, p *pla
 
 // hasFixedOrder reports whether a pin or a vendor's placement constraint decides the order of a partition's list.
 func (t *topicModel) hasFixedOrder(partition int32) bool {
-	return (t.want != nil && t.want.Replicas.Pin[partition] != nil) || vendorConstraint(t) != nil
+	return t.isPinned(partition) || vendorConstraint(t) != nil
 }
 
 // withAllowedOrder returns a replica list in which both the leader and its successors follow the rules.
@@ -80,7 +81,8 @@ const demotedRank = math.MaxInt16
 func orderOfSuccessors(topo *topology, t *topicModel, p *state.Partition, list []state.BrokerID) []state.BrokerID {
 	isDemoted := func(id state.BrokerID) bool { return topo.broker(id).demoted }
 	hasUnknownRack := func(id state.BrokerID) bool { return topo.broker(id).hasUnknownRack() }
-	isRanked := t.choosesOrder() && t.want.Leaders.Places() > 0 && !slices.ContainsFunc(list, hasUnknownRack)
+	hasPreference := t.choosesOrder() && t.want.Leaders.Places() > 0
+	isRanked := hasPreference && !slices.ContainsFunc(list, hasUnknownRack)
 	if !isRanked && !slices.ContainsFunc(list, isDemoted) {
 		return list
 	}
@@ -148,7 +150,7 @@ func withAllowedLeader(topo *topology, p *state.Partition, list []state.BrokerID
 		i = firstThat(func(b *brokerModel) bool { return b.ReplicaState(p).Online() })
 	}
 	if i <= 0 {
-		return list
+		return list // No replica qualifies, or the best one is first already.
 	}
 	return ledBy(topo, list, list[i])
 }

@@ -7,7 +7,6 @@ import (
 
 	"ballast/config"
 	"ballast/internal/lists"
-	"ballast/internal/wildcard"
 	"ballast/planner/logdirs"
 	"ballast/planner/plans"
 	"ballast/state"
@@ -39,9 +38,8 @@ type dirContent struct {
 	used, leftToCopy int64
 }
 
-// newLayouts returns a layout for each broker for which the function wanted returns true. A layout has the
-// replicas that its broker has after the plan. The result is indexed like the brokers, and has nil for the
-// other brokers. No replica has been given a new log dir yet.
+// newLayouts returns the layouts of the wanted brokers. The result is indexed like the brokers, and has nil for the
+// others. A layout has the replicas that its broker has after the plan, but none has been given a new log dir yet.
 func newLayouts(c *clusterModel, topics []*topicModel, wanted func(*brokerModel) bool) []*layout {
 	layouts := make([]*layout, len(c.brokers))
 	chosen := c.brokersWhere(wanted)
@@ -107,6 +105,7 @@ func (l *layout) addReportedSizes() {
 	}
 }
 
+// before returns what a log dir holds before the plan.
 func (l *layout) before(d *logdirs.Dir) *dirContent { return &l.present[slices.Index(l.Dirs, d)] }
 
 // dirOf returns the log dir that has the broker's replica of a partition, or nil if it is unknown or has failed.
@@ -134,13 +133,12 @@ func addReplica(c *clusterModel, l *layout, t *topicModel, p *state.Partition) {
 	if dir == nil {
 		return
 	}
-	tp := state.TopicPartition{Topic: t.name, Partition: p.ID}
 	size := p.Size.Bytes
 	content := l.before(dir)
 	content.replicas++
 	content.used += size - p.LeftToCopy(id)
 	content.leftToCopy += p.LeftToCopy(id)
-	future := l.dir(p.Future[id].Path)
+
 	switch {
 	case t.isDeleted():
 		if c.config.Apply.ReclaimFirst {
@@ -152,7 +150,17 @@ func addReplica(c *clusterModel, l *layout, t *topicModel, p *state.Partition) {
 		if l.gainsSpaceFrom(t.assignment(p.ID)) {
 			dir.Freed += size
 		}
-	case !l.choosesDirs: // The replica has no other log dir to go to.
+	case l.choosesDirs:
+		addStayingReplica(c, l, t, p, dir)
+	}
+}
+
+// addStayingReplica adds a replica that stays on its broker, but may change its log dir. The replica is in dir now.
+func addStayingReplica(c *clusterModel, l *layout, t *topicModel, p *state.Partition, dir *logdirs.Dir) {
+	id, size := l.owner.ID, p.Size.Bytes
+	tp := state.TopicPartition{Topic: t.name, Partition: p.ID}
+	future := l.dir(p.Future[id].Path)
+	switch {
 	case future != nil: // The replica is already moving to another log dir.
 		left := max(0, size-p.Future[id].Bytes)
 		dir.Used -= size
@@ -161,7 +169,7 @@ func addReplica(c *clusterModel, l *layout, t *topicModel, p *state.Partition) {
 		move := l.move(tp, dir, future, state.Size{Bytes: left, Known: p.Size.Known})
 		move.InFlight = true
 		l.inFlight = append(l.inFlight, move)
-	case dir.Drains && t.role != roleDeclared && wildcard.MatchAny(c.config.Unmanaged.Exclude, t.name):
+	case dir.Drains && t.isOnExcludeList(c.config):
 		l.stays = append(l.stays, tp)
 	default:
 		movable := p.Size.Known && balanceCanMove(c.config, t)
@@ -184,7 +192,10 @@ func staysOnBroker(t *topicModel, p *state.Partition, id state.BrokerID) bool {
 // gainsSpaceFrom reports whether copies can use the space of a replica that an assignment takes off the broker.
 // They cannot if Kafka chooses their log dirs. The assignment can be nil.
 func (l *layout) gainsSpaceFrom(a *plans.Assignment) bool {
-	return a != nil && !l.Fixed && slices.Contains(a.StartsFrom(), l.owner.ID) && !slices.Contains(a.After, l.owner.ID)
+	if a == nil || l.Fixed {
+		return false
+	}
+	return slices.Contains(a.StartsFrom(), l.owner.ID) && !slices.Contains(a.After, l.owner.ID)
 }
 
 // addArrivals adds the new replicas of an assignment to the layouts. Kafka chooses the log dirs of a new
@@ -193,12 +204,16 @@ func addArrivals(c *clusterModel, layouts []*layout, t *topicModel, a *plans.Ass
 	tp := state.TopicPartition{Topic: t.name, Partition: a.Partition}
 	for _, id := range state.Without(a.After, a.Before) {
 		l := layouts[c.broker(id).index]
+		if l == nil {
+			continue
+		}
 		isNew := len(a.Before) == 0
-		if l == nil || (isNew && !slices.ContainsFunc(l.owner.LogDirs, mustBeAvoided)) {
+		if isNew && !slices.ContainsFunc(l.owner.LogDirs, mustBeAvoided) {
 			continue
 		}
 		if !l.hasOpenDir() {
-			continue // Kafka stops a broker whose last log dir has failed. Apply holds back only its copies.
+			// Kafka stops a broker whose last log dir has failed. Apply delays only the copies to that broker.
+			continue
 		}
 		replica := &logdirs.Replica{TopicPartition: tp, Movable: true}
 		if !isNew {
@@ -247,7 +262,7 @@ func placeInLogDirs(c *clusterModel, topics []*topicModel, p *plans.Plan, ours f
 	}
 	disks := orderForSpace(c, topics, layouts)
 	p.LogDirMoves = nil
-	for _, l := range withSeveralDirs(layouts) {
+	for _, l := range withChoiceOfDirs(layouts) {
 		l.DropMovesWithoutSpace()
 		recordLayout(c, l, topics, p)
 		for _, move := range l.inFlight {
@@ -264,8 +279,8 @@ func placeInLogDirs(c *clusterModel, topics []*topicModel, p *plans.Plan, ours f
 	return disks
 }
 
-// withSeveralDirs returns the layouts whose log dirs the plan shows.
-func withSeveralDirs(layouts []*layout) []*layout {
+// withChoiceOfDirs returns the layouts that have choosesDirs set. The plan shows the log dirs of only these.
+func withChoiceOfDirs(layouts []*layout) []*layout {
 	return lists.Filter(layouts, func(l *layout) bool { return l.choosesDirs })
 }
 
@@ -313,7 +328,7 @@ func topicNamed(topics []*topicModel, name string) *topicModel {
 
 // summarizeLogDirs adds the log dirs to the plan's brokers.
 func summarizeLogDirs(c *clusterModel, layouts []*layout, p *plans.Plan) {
-	for _, l := range withSeveralDirs(layouts) {
+	for _, l := range withChoiceOfDirs(layouts) {
 		b := &p.Brokers[c.broker(l.owner.ID).index]
 		for i, d := range l.Dirs {
 			b.LogDirs = append(b.LogDirs, plans.LogDir{
@@ -334,8 +349,7 @@ func findOverflow(c *clusterModel, topics []*topicModel) {
 	canLeaveBroker := func(r *logdirs.Replica) bool {
 		t := topicNamed(topics, r.Topic)
 		others := state.Without(c.ids(c.eligible(t.want)), t.live.Partitions[r.Partition].Target())
-		isPinned := t.want != nil && t.want.Replicas.Pin[r.Partition] != nil
-		return t.planned() && !isPinned && len(others) > 0
+		return t.planned() && !t.isPinned(r.Partition) && len(others) > 0
 	}
 	for _, l := range newLayouts(c, topics, (*brokerModel).drainsLogDir) {
 		if l == nil {

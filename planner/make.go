@@ -19,7 +19,7 @@ import (
 // as every snapshot from a file or a cluster is. If a part of the configuration cannot be planned, the plan is
 // Errored and its diagnostics say why. It still has all changes that do not depend on that part.
 func Make(d *config.Desired, s *state.Snapshot, o Options) *plans.Plan {
-	p := makeOnce(d, s, o)
+	p := makeOrPostpone(d, s, o)
 	unmovable := unmovableTopics{}
 	for {
 		if foundMore := unmovable.addFrom(p); !foundMore {
@@ -27,15 +27,15 @@ func Make(d *config.Desired, s *state.Snapshot, o Options) *plans.Plan {
 		}
 		o.Scope.Unmoved = unmovable.names()
 		o.ConfigDiagnostics = slices.DeleteFunc(slices.Clone(o.ConfigDiagnostics), unmovable.explains)
-		p = makeOnce(d, s, o)
+		p = makeOrPostpone(d, s, o)
 	}
 	unmovable.report(p)
 	return p
 }
 
-// makeOnce returns the plan for one set of unmovable topics. If changes that can wait need more disk space than there
-// is, it leaves them out rather than refuse a repair.
-func makeOnce(d *config.Desired, s *state.Snapshot, o Options) *plans.Plan {
+// makeOrPostpone returns the plan for one set of unmovable topics. If the disks are too small for all changes,
+// it tries again without the changes that can wait, so that lost replicas are still rebuilt.
+func makeOrPostpone(d *config.Desired, s *state.Snapshot, o Options) *plans.Plan {
 	p, suggested := runStages(d, s, o, postponement{})
 	if len(suggested.addresses) == 0 {
 		return p
@@ -46,8 +46,8 @@ func makeOnce(d *config.Desired, s *state.Snapshot, o Options) *plans.Plan {
 	return p
 }
 
-// runStages runs the stages of the planner, without the postponed changes. It also returns the result of
-// suggestPostponement.
+// runStages runs the stages of the planner, without the postponed changes. It also returns the changes that
+// another attempt should postpone for lack of disk space.
 func runStages(d *config.Desired, s *state.Snapshot, o Options, postponed postponement) (*plans.Plan, postponement) {
 	p := newPlan(d, s, o)
 	r := &diagnostics{}
@@ -92,8 +92,8 @@ func runStages(d *config.Desired, s *state.Snapshot, o Options, postponed postpo
 }
 
 // planTopics chooses brokers, leaders and log dirs, and adds the changes of the topics to the plan. Placement knows
-// only whether the copies fit in the end. It runs again if no order of the moves is found in which every copy has disk
-// space when it starts.
+// only whether the copies fit in the end. But each copy needs its disk space when it starts. If no order of the moves
+// achieves that, placement runs again without the blocked moves.
 func planTopics(
 	c *clusterModel, topics []*topicModel, p *plans.Plan, o Options, r *diagnostics,
 ) (*placement.Solution, *diskPlan) {
@@ -301,9 +301,11 @@ func checkCluster(c *clusterModel, r *diagnostics) bool {
 func checkSites(c *clusterModel, topics []*topicModel, r *diagnostics) bool {
 	emptiesSomething := func(b config.Broker) bool { return b.Drain || b.Dead || len(b.LogDirs) > 0 }
 	followsRules := func(t *topicModel) bool { return t.startsMoves() || t.grows() }
-	placesReplicas := !c.scope.Limited || c.config.Balance != nil ||
-		slices.ContainsFunc(c.config.Brokers, emptiesSomething) || slices.ContainsFunc(topics, followsRules)
-	if !placesReplicas || c.config.Cluster.Hosted {
+	hasReasonToPlace := c.config.Balance != nil ||
+		slices.ContainsFunc(c.config.Brokers, emptiesSomething) ||
+		slices.ContainsFunc(topics, followsRules)
+	needsSites := !c.scope.Limited || hasReasonToPlace
+	if !needsSites || c.config.Cluster.Hosted {
 		return true
 	}
 	outside := findings.BrokersWithoutSite(c.declared, c.snapshot)

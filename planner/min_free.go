@@ -48,7 +48,8 @@ func checkMinFree(c *clusterModel, disks *diskPlan, sim *simulation, r *diagnost
 	dirs = lists.Filter(dirs, func(dir overfilledDir) bool {
 		var bytes int64
 		for _, replica := range dir.copies {
-			if replica.Moves() || canWait[replica.TopicPartition] {
+			movesWithinBroker := replica.Moves() // Such a move can always wait.
+			if movesWithinBroker || canWait[replica.TopicPartition] {
 				bytes += replica.Size
 			}
 		}
@@ -72,7 +73,8 @@ func checkMinFree(c *clusterModel, disks *diskPlan, sim *simulation, r *diagnost
 }
 
 func (d overfilledDir) percentUsed() float64 {
-	return 100 * (1 - float64(d.FreeAfterPlan())/float64(d.Total))
+	freeFraction := float64(d.FreeAfterPlan()) / float64(d.Total)
+	return 100 * (1 - freeFraction)
 }
 
 func (d overfilledDir) describe() string {

@@ -39,16 +39,14 @@ func repairOf(c *clusterModel, t *topicModel, p *state.Partition) *schedule.Need
 	return new(needOf(c, t, p, c.countOnline(p, p.Target()), len(p.Target())))
 }
 
-// awaitSpace notes the partitions whose repair does not fit. This plan leaves them as they are. It reports
-// whether the topic must be placed again.
-func awaitSpace(t *topicModel, unrepaired []int32) (again bool) {
+// awaitSpace notes the partitions whose repair does not fit. This plan leaves them as they are.
+func awaitSpace(t *topicModel, unrepaired []int32) {
 	for _, id := range unrepaired {
 		if t.awaitsSpace == nil {
 			t.awaitsSpace = map[int32]bool{}
 		}
 		t.awaitsSpace[id] = true
 	}
-	return len(unrepaired) > 0
 }
 
 // spaceNeededSoon returns the free bytes that a broker needs at once, or 0. If a disk may fill before a large copy
@@ -59,7 +57,8 @@ func spaceNeededSoon(c *clusterModel, id state.BrokerID) int64 {
 	if left, fills := d.FullIn(); !fills || left > runMargin*largeCopy {
 		return 0
 	}
-	duringCopy := min(d.WrittenIn(largeCopy), d.Capacity/4)
+	mostToClear := d.Capacity / 4
+	duringCopy := min(d.WrittenIn(largeCopy), mostToClear)
 	needed := max(state.DiskReserve(d.Capacity), duringCopy)
 	if free := d.Capacity - d.Planned; needed > free {
 		return needed
@@ -67,7 +66,8 @@ func spaceNeededSoon(c *clusterModel, id state.BrokerID) int64 {
 	return 0
 }
 
-// runMargin is a safety factor for a run's estimated duration. A disk that fills within the longer time is urgent.
+// runMargin is a safety factor for a run's estimated duration. A disk is urgent if it fills within runMargin times
+// that duration.
 const runMargin = 2
 
 // fillingDisk is a disk that would fill during the run, with the moves that take replicas off it.
@@ -88,9 +88,15 @@ func (sim *simulation) relieveDisksFirst(c *clusterModel) {
 	for _, d := range sim.filling {
 		slices.SortStableFunc(d.moves, func(a, b *move) int { return cmp.Compare(a.Bytes, b.Bytes) })
 		lacking := d.UsedAt(horizon) - d.Capacity
-		for i := 0; i < len(d.moves) && lacking >= 0; i++ {
-			m := d.moves[i]
-			m.DiskFullIn = cmp.Or(m.DiskFullIn, max(1, int64(d.fullIn.Seconds())))
+		fullInSeconds := max(1, int64(d.fullIn.Seconds())) // 0 would mean that the disk does not fill.
+		for _, m := range d.moves {
+			if lacking < 0 {
+				break
+			}
+			// The move may already be marked for a disk that fills sooner.
+			if m.DiskFullIn == 0 {
+				m.DiskFullIn = fullInSeconds
+			}
 			lacking -= m.Space()
 		}
 	}
@@ -107,22 +113,24 @@ func duration(seconds float64) time.Duration {
 // fillingDisks returns the disks that lose replicas, and would otherwise fill within the given time. They are sorted by
 // the time until they are full.
 func fillingDisks(c *clusterModel, moves []*move, within time.Duration) (filling []*fillingDisk) {
-	// known has each disk that was looked at, with nil if it does not fill. The key nil is for a disk without a
-	// forecast.
-	known := map[*state.Disk]*fillingDisk{nil: nil}
+	seen := map[*state.Disk]bool{}
+	fillingByDisk := map[*state.Disk]*fillingDisk{}
 	for _, m := range moves {
 		for _, from := range m.From {
 			id := c.brokers[from].ID
 			p := &m.topic.live.Partitions[m.assignment.Partition]
 			disk := c.forecast().LogDir(id, p.LogDirs.On(id))
-			if _, isKnown := known[disk]; !isKnown {
-				known[disk] = nil
+			if disk == nil {
+				continue
+			}
+			if !seen[disk] {
+				seen[disk] = true
 				if left, fills := disk.FullIn(); fills && left <= within && c.brokers[from].Alive {
-					known[disk] = &fillingDisk{Disk: disk, fullIn: left}
-					filling = append(filling, known[disk])
+					fillingByDisk[disk] = &fillingDisk{Disk: disk, fullIn: left}
+					filling = append(filling, fillingByDisk[disk])
 				}
 			}
-			if d := known[disk]; d != nil && m.Space() > 0 {
+			if d := fillingByDisk[disk]; d != nil && m.Space() > 0 {
 				d.moves = append(d.moves, m)
 			}
 		}
@@ -160,7 +168,8 @@ func (sim *simulation) lateRelief() (late []findings.LateRelief) {
 		for _, m := range slices.SortedStableFunc(slices.Values(d.moves), byEnd) {
 			if isFull(ended[m]) {
 				isFullAfter := func(seconds int) bool { return isFull(duration(float64(seconds))) }
-				fullIn := duration(float64(sort.Search(int(ended[m].Seconds()), isFullAfter)))
+				firstFullSecond := sort.Search(int(ended[m].Seconds()), isFullAfter)
+				fullIn := duration(float64(firstFullSecond))
 				late = append(late, findings.LateRelief{Disk: d.Disk, FullIn: fullIn, RelievedIn: ended[m]})
 				break
 			}

@@ -3,10 +3,16 @@ package planner
 import (
 	"slices"
 
+	"ballast/internal/lists"
 	"ballast/state"
 )
 
 // This file has the rules for partitions that have replicas on failed brokers or disks.
+
+// lacksSource reports whether a partition has no replica to copy from, for good or for now.
+func lacksSource(topo *topology, p *state.Partition) bool {
+	return isLost(topo, p) || awaitsFailedDisk(topo, p)
+}
 
 // isLost reports whether no live replica has the data of a partition, and a broker or log dir
 // that had it is dead for good. Moving such a partition would not bring the data back.
@@ -16,31 +22,29 @@ func isLost(topo *topology, p *state.Partition) bool {
 	})
 }
 
-// withoutSurplusDead shortens a list to rf replicas, as far as it can do so by removing replicas on brokers that are
-// down or on failed disks. It starts with the site and the rack that have the most replicas. Otherwise a rack rule
-// could keep a dead replica instead of a live one, and Kafka would not end that move before the broker is back. It
-// keeps the brokers for which isAwaited returns true.
-func withoutSurplusDead(
+// withoutSurplusOffline removes offline replicas from a list that is longer than rf. A replica is offline if its broker
+// does not run, or its disk has failed. With rf = 2 and broker 2 down, [1 2 3] becomes [1 3]. If placement chose
+// instead, a rack rule could keep broker 2, and Kafka would not end that move before the broker is back.
+//
+// Replicas in the fullest site and rack go first. Two kinds of brokers stay in the list: those for which isAwaited
+// returns true, and draining ones, which placement removes anyway. So the result can still be longer than rf.
+func withoutSurplusOffline(
 	topo *topology, p *state.Partition, list []state.BrokerID, rf int, isAwaited func(*brokerModel) bool,
 ) []state.BrokerID {
+	isRemovable := func(id state.BrokerID) bool {
+		b := topo.broker(id)
+		isOffline := !b.Alive || slices.Contains(p.Offline, id)
+		return isOffline && !b.drains && !isAwaited(b)
+	}
 	list = slices.Clone(list)
-	for len(list) > rf {
+	for len(list) > rf && slices.ContainsFunc(list, isRemovable) {
 		held := topo.countByDomain(topo.indexes(list))
-		surplus := -1
-		for i, id := range list {
-			b := topo.broker(id)
-			down := !b.Alive || slices.Contains(p.Offline, id)
-			// Of two replicas in equally full racks, the later one in the list is removed.
-			inFullestRack := surplus < 0 ||
-				topo.compareReplicas(held, b.rackIndex, topo.broker(list[surplus]).rackIndex) >= 0
-			if down && !b.drains && !isAwaited(b) && inFullestRack {
-				surplus = i
-			}
-		}
-		if surplus < 0 {
-			break
-		}
-		list = slices.Delete(list, surplus, surplus+1)
+		candidates := lists.Filter(list, isRemovable)
+		slices.Reverse(candidates) // Of two replicas in equally full racks, the later one in the list is removed.
+		inFullestRack := slices.MaxFunc(candidates, func(a, b state.BrokerID) int {
+			return topo.compareReplicas(held, topo.broker(a).rackIndex, topo.broker(b).rackIndex)
+		})
+		list = slices.DeleteFunc(list, func(id state.BrokerID) bool { return id == inFullestRack })
 	}
 	return list
 }
@@ -48,6 +52,7 @@ func withoutSurplusDead(
 // awaitsFailedDisk reports whether a partition's data may be only in a failed log dir. Such a partition must not
 // move: there is nothing to copy from, and the disk can come back.
 func awaitsFailedDisk(topo *topology, p *state.Partition) bool {
+	// A replica that is offline although its broker runs is on a failed disk.
 	if len(topo.alive(p.Offline)) == 0 {
 		return false
 	}

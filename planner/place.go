@@ -13,8 +13,8 @@ import (
 // This file runs package placement, and checks its solution against the limits of Kafka.
 
 // place chooses the brokers of all partitions, and sets the topicPlacement of each topic. A topic
-// whose rules cannot be met gets an error and keeps its replicas. It also returns what the balance block
-// achieves, which is nil without such a block, and why the block does not achieve more.
+// whose rules cannot be met gets an error and keeps its replicas. The second result is what the balance block
+// achieves, or nil without such a block. The third result says why the block does not achieve more.
 func place(c *clusterModel, topics []*topicModel) (*placement.Solution, *plans.Balance, *findings.Balance) {
 	shortfall := &findings.Balance{}
 	problem := &placement.Problem{
@@ -44,8 +44,8 @@ func solve(
 	c *clusterModel, problem *placement.Problem, topics []*topicModel, isChosen func(*topicModel) bool,
 ) (*placement.Solution, []*topicModel) {
 	// If the placement of one topic is discarded, the load that the other topics counted on changes. So all topics
-	// are placed again. The loop ends, because each repeat rejects a topic, or adds a partition to a
-	// topic's field urgent, leavesCordons, awaitsSpace or awaitsSync.
+	// are placed again. The loop ends, because each repeat rejects a topic, or adds a partition to one of these
+	// sets of topicModel: urgent, leavesCordons, awaitsSpace and awaitsSync.
 	for {
 		placing := lists.Filter(topics, isChosen)
 		for _, t := range placing {
@@ -72,7 +72,8 @@ func solve(
 	}
 }
 
-// countsAsLoad reports whether placement counts the topic's replicas.
+// countsAsLoad reports whether placement counts the topic's replicas. The journal counts only if its lists changed
+// when it was placed alone.
 func countsAsLoad(t *topicModel) bool {
 	if t.isJournal {
 		stays := func(p state.Partition, after []state.BrokerID) bool { return slices.Equal(p.Target(), after) }
@@ -146,7 +147,8 @@ func storeReplicaLists(c *clusterModel, t *topicModel, chosen [][]int16) {
 // to. It reports whether the topic must be placed again. It stops at the first step that says so, since the later
 // steps would judge lists that are about to be discarded.
 func adjustForWaits(c *clusterModel, t *topicModel, unrepaired []int32) (again bool) {
-	if again := awaitSpace(t, unrepaired); again {
+	if len(unrepaired) > 0 {
+		awaitSpace(t, unrepaired)
 		return true
 	}
 	if again := leaveCordons(c, t); again {
@@ -163,14 +165,14 @@ func adjustForWaits(c *clusterModel, t *topicModel, unrepaired []int32) (again b
 // cordoned for a drain outside of the scope. Kafka 4.4 refuses such lists, so these partitions must leave that
 // broker now. It reports whether the topic must be placed again.
 func leaveCordons(c *clusterModel, t *topicModel) (again bool) {
-	isCordoned := func(id state.BrokerID) bool { return c.broker(id).noNewReplicas && c.broker(id).Cordoned }
+	isCordonedForDrain := func(id state.BrokerID) bool { return c.broker(id).noNewReplicas && c.broker(id).Cordoned }
 	if !c.scope.Limited {
 		return false
 	}
 	for i := range t.livePartitions() {
 		p := &t.live.Partitions[i]
 		changesBrokers := !state.SameSet(p.Target(), t.after[i])
-		if t.leavesCordons[p.ID] || !changesBrokers || !slices.ContainsFunc(t.after[i], isCordoned) {
+		if t.leavesCordons[p.ID] || !changesBrokers || !slices.ContainsFunc(t.after[i], isCordonedForDrain) {
 			continue
 		}
 		if t.leavesCordons == nil {
@@ -188,7 +190,9 @@ func awaitSync(topo *topology, t *topicModel) (again bool) {
 	for i := range t.livePartitions() {
 		p := &t.live.Partitions[i]
 		isElectable := func(id state.BrokerID) bool { return topo.broker(id).ReplicaState(p).CanLead() }
-		if slices.ContainsFunc(t.after[i], isElectable) || !slices.ContainsFunc(p.Target(), isElectable) {
+		losesLastElectable := !slices.ContainsFunc(t.after[i], isElectable) &&
+			slices.ContainsFunc(p.Target(), isElectable)
+		if !losesLastElectable {
 			continue
 		}
 		if lagging := topo.online(p, t.after[i]); len(lagging) > 0 && t.awaitsSync[p.ID] == nil {

@@ -38,22 +38,27 @@ func placementFacts(
 			Stuck:         stuckPartitions(c, topics, b),
 		}
 	}
-	for _, l := range withSeveralDirs(layouts) {
+	for _, l := range withChoiceOfDirs(layouts) {
 		facts.Brokers[l.owner.index].LogDirs = logDirFacts(c, l, p)
 	}
-	isRestricted := false
+	var someTopicEvens, someTopicIsRestricted bool
 	for _, t := range topics {
 		for _, at := range t.noSpace {
 			facts.Brokers[at].LacksSpaceFor = append(facts.Brokers[at].LacksSpaceFor, t.name)
 		}
-		if t.planned() {
-			facts.Topics = append(facts.Topics, topicFacts(c, t))
-			facts.EvensReplicaCounts = facts.EvensReplicaCounts || (t.rules.EvenReplicas && !t.rules.Passive)
-			facts.CopiesByCount = facts.CopiesByCount || (t.rules.EvenReplicas && hasCopies(t))
-			isRestricted = isRestricted || len(t.rules.Eligible) < len(eligible)
+		if !t.planned() {
+			continue
+		}
+		facts.Topics = append(facts.Topics, topicFacts(c, t))
+		if t.rules.EvenReplicas {
+			someTopicEvens = someTopicEvens || !t.rules.Passive
+			facts.CopiesByCount = facts.CopiesByCount || hasCopies(t)
+		}
+		if len(t.rules.Eligible) < len(eligible) {
+			someTopicIsRestricted = true
 		}
 	}
-	facts.EvensReplicaCounts = facts.EvensReplicaCounts && !isRestricted
+	facts.EvensReplicaCounts = someTopicEvens && !someTopicIsRestricted
 	required := requiredByDomain(c.topology, topics)
 	for d := range c.namedDomains {
 		members := c.ids(c.brokersWhere(func(b *brokerModel) bool { return c.isIn(b, d) }))
@@ -94,12 +99,12 @@ func remainingTopics(c *clusterModel, topics []*topicModel, b *brokerModel) (rem
 	return remaining
 }
 
-// isHeldByItsBlock reports whether only the topic's own declaration keeps one of its partitions on a broker. If the
-// cause is something else, adding the topic to the scope would not move that partition.
+// isHeldByItsBlock reports whether only the topic's own declaration keeps one of its partitions on a draining broker.
+// If the cause is something else, adding the topic to the scope would not move that partition.
 func isHeldByItsBlock(c *clusterModel, t *topicModel, b *brokerModel) bool {
 	return slices.ContainsFunc(t.livePartitions(), func(p state.Partition) bool {
 		why := whyUnchanged(c, t, &p)
-		isOwnReason := why == heldByPin || why == heldByRules || why == brokerDown(plans.Waiting, b.ID)
+		isOwnReason := why == heldByPin || why == heldByRules
 		return isOwnReason && slices.Contains(t.after[p.ID], b.ID)
 	})
 }
@@ -131,7 +136,8 @@ func stuckPartitions(
 			if t.awaitsRestart[int32(i)] != nil {
 				return awaits(t, i) && needsRackOf(c.topology, t, b)
 			}
-			return t.planned() && t.startsMoves() && t.rules.Partitions[i].Frozen && stays(t, i)
+			followsRules := t.planned() && t.startsMoves()
+			return followsRules && t.rules.Partitions[i].Frozen && stays(t, i)
 		})
 	}
 	if b.Alive && b.demoted {
@@ -139,11 +145,12 @@ func stuckPartitions(
 	}
 	if b.drains || len(b.logDirBlocks) > 0 {
 		collect(findings.PinOutOfScope, func(t *topicModel, i int) bool {
-			isPinned := t.role == rolePassive && !t.unmoved && t.want.Replicas.Pin[int32(i)] != nil
-			return isPinned && stays(t, i) && (b.drains || b.evicts(&t.live.Partitions[i]))
+			hasPinOutsideScope := t.role == rolePassive && !t.unmoved && t.isPinned(int32(i))
+			return hasPinOutsideScope && stays(t, i) && (b.drains || b.evicts(&t.live.Partitions[i]))
 		})
 	}
-	if b.Cordoned && !b.drains && !b.noNewReplicas {
+	isBeingEmptied := b.drains || b.noNewReplicas
+	if b.Cordoned && !isBeingEmptied {
 		collect(findings.Cordoned, func(t *topicModel, i int) bool {
 			return t.planned() && i < len(t.livePartitions()) && slices.Contains(t.live.Partitions[i].Replicas, b.ID)
 		})
@@ -197,8 +204,7 @@ func topicFacts(c *clusterModel, t *topicModel) findings.PlacedTopic {
 	return facts
 }
 
-// laggingLeaders returns the partitions that another replica leads for now, because the replica that their
-// pin or leader preference names is out of sync.
+// laggingLeaders returns the partitions whose declaredLeader is out of sync, so that another replica leads for now.
 func laggingLeaders(topo *topology, t *topicModel) (waiting findings.Waiting) {
 	if !t.followsDeclaration() || (t.rules.LeaderRank == nil && len(t.want.Replicas.Pin) == 0) {
 		return waiting

@@ -70,8 +70,9 @@ func addStorage(c *clusterModel, t *topicModel, partitions []placement.Partition
 	useRegrownSizes(c, t, partitions)
 }
 
-// useRegrownSizes gives tiered partitions the local size that they grow back to after a move that skipped uploaded
-// segments. Otherwise the brokers that one balance has just filled would look empty to the next balance.
+// useRegrownSizes replaces the sizes of tiered partitions with the local sizes that they will grow back to. A move
+// skips uploaded segments, so a new replica is small at first. By their present sizes, the brokers that one balance
+// has just filled would look empty to the next balance.
 func useRegrownSizes(c *clusterModel, t *topicModel, partitions []placement.Partition) {
 	if t.live == nil || !t.live.Tiered() || !c.snapshot.SkipsTiered() {
 		return
@@ -91,7 +92,8 @@ type topicInput struct {
 	rules placement.Topic
 	// eligibleIn is the number of eligible brokers in each rack and site.
 	eligibleIn []int16
-	newFactor  int16
+	// newFactor is the replication factor of new partitions.
+	newFactor int16
 	// duringRestart is set if the topic exists, and a broker restarts.
 	duringRestart bool
 	// constraint is nil unless the topic has a vendor's placement constraint.
@@ -124,7 +126,7 @@ func newTopicInput(c *clusterModel, t *topicModel, balance *placement.Balance) *
 	if hasUnknownShares(c, in.want) {
 		in.rules.EvenReplicas, in.rules.EvenLeaders = false, false
 	}
-	if in.lacksRackOfSite() {
+	if in.siteHasUnusableRack() {
 		in.rules.EvenReplicas = false
 	}
 	// If brokers lack a rack, checkRacks has already rejected a topic that follows its declaration. Any other
@@ -151,18 +153,20 @@ func newTopicInput(c *clusterModel, t *topicModel, balance *placement.Balance) *
 // unknown. The topic is then not evened out, because a restart must not start moves.
 func hasUnknownShares(c *clusterModel, want *config.Topic) bool {
 	class := classOf(c.config, want)
-	if want.Replicas.Racks == nil && (class == nil || class.Racks == nil) {
+	isRestrictedToRacks := want.Replicas.Racks != nil || (class != nil && class.Racks != nil)
+	if !isRestrictedToRacks {
 		return false
 	}
-	return slices.ContainsFunc(c.brokers, func(b brokerModel) bool { return b.weight > 1 }) &&
-		slices.ContainsFunc(c.brokers, func(b brokerModel) bool { return b.isEligibleOnceBack() && b.hasUnknownRack() })
+	hasExtraWeight := func(b brokerModel) bool { return b.weight > 1 }
+	restartsInUnknownRack := func(b brokerModel) bool { return b.isEligibleOnceBack() && b.hasUnknownRack() }
+	return slices.ContainsFunc(c.brokers, hasExtraWeight) && slices.ContainsFunc(c.brokers, restartsInUnknownRack)
 }
 
-// lacksRackOfSite reports whether the cluster has sites, and a whole rack is unusable for now. The rack may be
+// siteHasUnusableRack reports whether the cluster has sites, and a whole rack is unusable for now. The rack may be
 // down, or wait for a drain outside of the scope. The other racks of its site could then hold more replicas of a
 // partition. An even spread over brokers would move replicas there, but such a temporary state must not start
 // moves.
-func (in *topicInput) lacksRackOfSite() bool {
+func (in *topicInput) siteHasUnusableRack() bool {
 	c := in.cluster
 	return len(c.sites) > 0 && slices.ContainsFunc(c.brokers, func(b brokerModel) bool {
 		if in.eligibleIn[b.rackIndex] > 0 {
@@ -180,13 +184,14 @@ func (in *topicInput) lacksRackOfSite() bool {
 // partition returns an existing or a new partition with its rules.
 func (in *topicInput) partition(id int) placement.Partition {
 	topo := in.cluster.topology
-	p := placement.Partition{RF: in.newFactor, Leader: -1, Size: -1}
+	p := placement.Partition{RF: in.newFactor, Leader: -1, Size: unknownSize}
 	p.Movable = in.balance != nil
 	p.Urgent = in.duringRestart
 	pin, pinned := in.want.Replicas.Pin[int32(id)]
 	if live := in.topic.livePartitions(); id < len(live) {
 		isHeldByPin := pinned && in.pinMustWait(int32(id), pin)
-		if isHeldByPin || in.topic.unmoved || in.topic.awaitsRack || in.topic.waits(int32(id)) {
+		wholeTopicStays := in.topic.unmoved || in.topic.awaitsRack
+		if isHeldByPin || wholeTopicStays || in.topic.waits(int32(id)) {
 			return frozenPartition(topo, in.topic, &live[id])
 		}
 		p = in.existing(withoutRevertedDrain(in.cluster, in.topic, &live[id]), pinned)
@@ -209,7 +214,7 @@ func (in *topicInput) partition(id int) placement.Partition {
 }
 
 // pinMustWait reports whether an existing partition cannot follow its pin yet. Either the pin needs a broker that is
-// down, or it is outside of the scope, and does more than the scope asks for.
+// down, or the pin is outside of the scope and does more than a drain or a promotion asks for.
 func (in *topicInput) pinMustWait(id int32, pin []state.BrokerID) bool {
 	if pinWaits(in.cluster.topology, in.topic, id) {
 		return true
@@ -282,22 +287,24 @@ func (in *topicInput) keepsRacks() bool {
 	return in.want.Replicas.RackSpread == config.SpreadKeep && in.want.Replicas.PerRack == nil
 }
 
-// existing returns an existing partition, and decides how far the rules and the balance block can change it.
+// existing returns an existing partition. It sets Frozen if the rules cannot change the partition, and Movable if the
+// balance block can. A partition can be both.
 func (in *topicInput) existing(live *state.Partition, pinned bool) placement.Partition {
 	c := in.cluster
 	p := in.startingPoint(live, pinned)
 	lacksRack := slices.ContainsFunc(p.Replicas, in.lacksRackOf) && !in.overrulesUnknownRack(live, &p)
 	isBlocked := !pinned && (lacksRack || slices.ContainsFunc(p.Replicas, in.staysCordoned))
+	var canChange bool
 	if in.topic.choosesOrder() || in.topic.choosesBrokers(live.ID) {
-		p.Frozen = isBlocked
+		canChange = !isBlocked
 	} else {
 		// The topic's own rules start no change here, so only a replica that must leave its broker does.
 		mustLeave := func(at int16) bool { return in.mustLeave(live, c.brokers[at].ID) }
-		p.Frozen = !slices.ContainsFunc(p.Replicas, mustLeave)
+		canChange = slices.ContainsFunc(p.Replicas, mustLeave)
 	}
 	staysUnregistered := func(at int16) bool { return c.brokers[at].staysUnregistered() }
 	keepsUnregistered := !pinned && slices.ContainsFunc(p.Replicas, staysUnregistered)
-	if p.Frozen || keepsUnregistered || isLost(c.topology, live) || awaitsFailedDisk(c.topology, live) {
+	if !canChange || keepsUnregistered || lacksSource(c.topology, live) {
 		p.Frozen = true
 		p.Replicas = c.indexes(unmovedList(c.topology, in.topic, live))
 	}
@@ -315,8 +322,8 @@ func (in *topicInput) existing(live *state.Partition, pinned bool) placement.Par
 	return p
 }
 
-// startingPoint returns an existing partition with the replicas that placement starts from, the number of replicas
-// that it must get, those that it has lost, and how urgent its change is.
+// startingPoint returns an existing partition with the replicas that placement starts from. It also sets the wanted
+// replication factor, the replicas that are lost, and the urgency.
 func (in *topicInput) startingPoint(live *state.Partition, pinned bool) placement.Partition {
 	c := in.cluster
 	replicas := withOrderedSuccessors(c.topology, in.topic, live, live.Target())
@@ -324,9 +331,10 @@ func (in *topicInput) startingPoint(live *state.Partition, pinned bool) placemen
 	repair := repairOf(c, in.topic, live)
 	isUrgent := in.duringRestart && (pinned || repair != nil || in.topic.urgent[live.ID])
 	isAwaited := func(b *brokerModel) bool { return !isUrgent && !b.Alive && in.rules.IsEligible(b.index) }
-	if in.want.ReplicationFactor > 0 && !pinned && in.topic.changesFactor(live.ID) {
+	getsDeclaredFactor := in.want.ReplicationFactor > 0 && !pinned && in.topic.changesFactor(live.ID)
+	if getsDeclaredFactor {
 		rf = in.want.ReplicationFactor
-		if fewer := withoutSurplusDead(c.topology, live, replicas, rf, isAwaited); len(fewer) < len(replicas) {
+		if fewer := withoutSurplusOffline(c.topology, live, replicas, rf, isAwaited); len(fewer) < len(replicas) {
 			replicas = withAllowedLeader(c.topology, live, fewer)
 		}
 	}
@@ -358,8 +366,7 @@ func (in *topicInput) staysCordoned(at int16) bool {
 	return b.Cordoned && !b.drains && !canLeave
 }
 
-// lacksRackOf reports whether a partition with a replica on a broker cannot follow the topic's rules about
-// racks, because that broker is down and its rack is unknown.
+// lacksRackOf reports whether the topic's rules need a broker's rack, but the broker is down and its rack is unknown.
 func (in *topicInput) lacksRackOf(at int16) bool {
 	b := &in.cluster.brokers[at]
 	prefersLeadersInRacks := len(in.want.Leaders.Racks)+len(in.want.Leaders.Sites) > 0
@@ -369,7 +376,7 @@ func (in *topicInput) lacksRackOf(at int16) bool {
 
 // overrulesUnknownRack reports whether a partition must get a new replica although an existing replica's rack is
 // unknown. It must if the new replica replaces a lost one, or restores writes. The partition then follows rack_spread =
-// "keep", which can replace an even spread, but not a stricter rule.
+// "keep", which is close enough to an even spread. A stricter rule is never overruled.
 func (in *topicInput) overrulesUnknownRack(live *state.Partition, p *placement.Partition) bool {
 	if in.rules.RackSpread != placement.SpreadEven && in.rules.RackSpread != placement.SpreadNone {
 		return false
@@ -394,7 +401,10 @@ func (in *topicInput) staysOn(b *brokerModel, partition int32) bool {
 	if b.noNewReplicas {
 		return true
 	}
-	return !in.topic.choosesBrokers(partition) && !b.drains && !b.Cordoned && !in.cluster.allows(in.want, b)
+	if b.drains || b.Cordoned {
+		return false
+	}
+	return !in.topic.choosesBrokers(partition) && !in.cluster.allows(in.want, b)
 }
 
 // relaxedBounds returns the bounds of the topic's rack rule, widened to include a partition's present replicas. With
@@ -414,9 +424,10 @@ func (in *topicInput) relaxedBounds(p *placement.Partition) []placement.Bound {
 	best := evenestSpread(topo, p, eligible)
 	allowsBest := slices.EqualFunc(bounds, best, placement.Bound.Allows)
 	if allowsBest {
-		// The racks keep their bounds. Those of the sites, which come after them, need to allow only the best spread.
+		// Widen the sites' bounds only as far as the best spread needs. Sites come after the racks among the domains.
 		firstSite := topo.domains.NoRack() + 1
-		copy(bounds[firstSite:], widenToInclude(strict, best)[firstSite:])
+		boundsForBest := widenToInclude(strict, best)
+		copy(bounds[firstSite:], boundsForBest[firstSite:])
 	}
 	return bounds
 }
@@ -428,7 +439,7 @@ func livePartition(topo *topology, p *state.Partition, on []state.BrokerID) plac
 		RF:        int16(len(on)),
 		Replicas:  topo.indexes(on),
 		Leader:    -1,
-		Size:      -1,
+		Size:      unknownSize,
 		WriteRate: p.WriteRate.BytesPerSecond,
 		ReadRate:  p.ReadRate.BytesPerSecond,
 	}
@@ -447,7 +458,7 @@ func livePartition(topo *topology, p *state.Partition, on []state.BrokerID) plac
 			out.OutOfISR = append(out.OutOfISR, at)
 		}
 	}
-	// If placement keeps a replica that a move is removing, that replica still lags.
+	// Placement may choose a broker that a running move is removing. It must know if the replica there lags.
 	for _, id := range p.Removing {
 		if b := topo.broker(id); b.ReplicaState(p) == state.Lagging && !slices.Contains(on, id) {
 			out.OutOfISR = append(out.OutOfISR, b.index)

@@ -32,7 +32,8 @@ func CheckPolicies(d *config.Desired, p *plans.Plan, s *state.Snapshot) []diag.D
 			topics = append(topics, &topicModel{name: want.Name, live: s.Topic(want.Name), want: want})
 		}
 	}
-	return evaluatePolicies(c, topics, p, p.FindingsForPolicies(), newReplay(c.snapshot, c.topology).snapshotAfter(p))
+	after := newReplay(c.snapshot, c.topology).snapshotAfter(p)
+	return evaluatePolicies(c, topics, p, p.FindingsForPolicies(), after)
 }
 
 // PolicyCheck names a policy and a declared topic.
@@ -53,7 +54,10 @@ func FailuresAsDeclared(d *config.Desired, s *state.Snapshot, checks []PolicyChe
 	failures := map[PolicyCheck][]diag.Diagnostic{}
 	for _, check := range checks {
 		t := &topicModel{name: check.Topic, live: after.Topic(check.Topic), want: d.Topic(check.Topic)}
-		if policy := d.Policy(check.Policy); policy != nil && policy.Applies(t.name) && t.live != nil && t.want != nil {
+		if t.live == nil || t.want == nil {
+			continue
+		}
+		if policy := d.Policy(check.Policy); policy != nil && policy.Applies(t.name) {
 			failures[check] = policy.Evaluate(unchangedInput(c, t))
 		}
 	}

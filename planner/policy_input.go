@@ -19,12 +19,12 @@ import (
 // declared or deleted topic, and a policy about the whole plan once. It also warns of unused policies and of an
 // allow_data_loss that nothing needs.
 func addPolicyFailures(c *clusterModel, topics []*topicModel, p *plans.Plan, after *state.Snapshot, r *diagnostics) {
-	topics = slices.DeleteFunc(slices.Clone(topics), func(t *topicModel) bool {
-		isDeclared := c.config.Topic(t.name) != nil
-		inheritsChange := isDeclared && t.live != nil && p.InheritedChange(t.name) != nil
-		hasOwnChange := t.change != nil && (isDeclared || t.role == roleAbsent)
-		changes := hasOwnChange || inheritsChange
-		return len(t.errors) > 0 || (t.role != roleDeclared && !changes)
+	topics = lists.Filter(topics, func(t *topicModel) bool {
+		hasBlock := c.config.Topic(t.name) != nil // Unlike roleDeclared, this includes topics outside of the scope.
+		inheritsChange := hasBlock && t.live != nil && p.InheritedChange(t.name) != nil
+		hasOwnChange := t.change != nil && (hasBlock || t.role == roleAbsent)
+		isCovered := t.role == roleDeclared || hasOwnChange || inheritsChange
+		return isCovered && len(t.errors) == 0
 	})
 	warnUnusedPolicies(c.config, r)
 	for _, t := range topics {
@@ -73,8 +73,8 @@ func evaluatePolicies(
 	return out
 }
 
-// wholePolicyChange is like policyChange, but adds the change that the topic inherits from new broker defaults, which
-// can be nil. If the topic changes in either way, it also adds the given codes of its findings.
+// wholePolicyChange is like policyChange, but adds the change that the topic inherits from new broker defaults. The
+// argument inherited can be nil. The risks are the codes of the topic's findings, and count only if the topic changes.
 func wholePolicyChange(t *topicModel, inherited *plans.Change, risks []string) config.PolicyChange {
 	change := policyChange(t)
 	if inherited != nil {
@@ -150,10 +150,12 @@ func evaluateForTopic(
 	}
 	isOldFailure := failedBefore && input.Change.Action != string(plans.Delete)
 	for i := range failures {
-		switch d := &failures[i]; {
-		case d.Code != "policy" && d.Topic != "":
+		d := &failures[i]
+		isViolation := d.Code == "policy" // Any other code is an error in the policy itself.
+		switch {
+		case !isViolation && d.Topic != "":
 			d.Detail += fmt.Sprintf(" The policy cannot be evaluated for topic %q.", d.Topic)
-		case d.Code == "policy" && isOldFailure && policy.ReadsTheSame(unchanged, input):
+		case isViolation && isOldFailure && policy.ReadsTheSame(unchanged, input):
 			d.Severity = diag.SeverityWarning
 		}
 	}
@@ -241,7 +243,8 @@ func warnUnusedPolicies(d *config.Desired, r *diagnostics) {
 		p := &d.Policies[i]
 		matchesDeclared := slices.ContainsFunc(d.Topics, func(t config.Topic) bool { return p.Applies(t.Name) })
 		matchesAbsent := slices.ContainsFunc(d.Absent, func(t config.AbsentTopic) bool { return p.Applies(t.Name) })
-		if p.OfPlan || slices.Contains(p.Topics, "*") || matchesDeclared || matchesAbsent {
+		needsNoMatch := p.OfPlan || slices.Contains(p.Topics, "*")
+		if needsNoMatch || matchesDeclared || matchesAbsent {
 			continue
 		}
 		r.warn("policy_unused", "", p.Source, fmt.Sprintf("Policy %q matches no topic", p.Name),

@@ -42,7 +42,8 @@ func suggestPostponement(c *clusterModel, topics []*topicModel, p *plans.Plan, s
 	if !hasUrgent {
 		return postponement{}
 	}
-	// A new broker default can rely on a postponed topic, which was to get more replicas or an override with it.
+	// If a topic is postponed, new broker defaults are postponed too. They may be safe only once that topic has
+	// more replicas, or its own override.
 	isTopic := func(address plans.Address) bool {
 		_, ok := address.Topic()
 		return ok
@@ -93,7 +94,7 @@ func urgentKeys(b config.Broker) (keys []plans.Key) {
 	return keys
 }
 
-// report gives a plan with a narrowed scope the scope that was requested, and says what the plan leaves out of it.
+// report adds the postponed changes to p.Unmet, and warns of them. It also sets p.Scope back to the requested scope.
 func (w postponement) report(p *plans.Plan, requested plans.Scope, r *diagnostics) {
 	if len(w.addresses) == 0 {
 		return

@@ -40,15 +40,15 @@ func perRack(topo *topology, want *config.Topic) []int16 {
 }
 
 // boundsOf returns how many replicas of a partition each rack and site can hold. It returns nil if the partition
-// has no rack rule. The brokers in also, given by index, count as if they were eligible.
-func boundsOf(topo *topology, t *topicModel, p *placement.Partition, rf int, also ...int16) []placement.Bound {
+// has no rack rule. The extra brokers, given by index, count as if they were eligible.
+func boundsOf(topo *topology, t *topicModel, p *placement.Partition, rf int, extra ...int16) []placement.Bound {
 	if p.Bounds != nil || t.rules.RackSpread == placement.SpreadNone {
 		return p.Bounds
 	}
 	eligibleIn := t.eligibleIn
-	if len(p.Lost) > 0 || len(also) > 0 || p.Urgent {
+	if len(p.Lost) > 0 || len(extra) > 0 || p.Urgent {
 		// The topic's counts do not apply, because this partition can use other brokers than the rest.
-		eligible := slices.Concat(topo.eligibleFor(p, t.rules), also)
+		eligible := slices.Concat(topo.eligibleFor(p, t.rules), extra)
 		eligibleIn = topo.countByDomain(slices.DeleteFunc(eligible, p.IsDropped))
 	}
 	return t.rules.Bounds(topo.domains, int16(rf), eligibleIn)

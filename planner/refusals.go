@@ -51,7 +51,7 @@ func checkConfigKeys(c *clusterModel, t *topicModel, r *diagnostics) {
 // seemsToLack reports whether this cluster probably lacks a config that only some releases of Kafka have. Package
 // config already warns of the keys that no release has.
 func seemsToLack(c *clusterModel, key string) bool {
-	if _, current := topicconfig.KnownKey(key); current {
+	if _, inCurrentRelease := topicconfig.KnownKey(key); inCurrentRelease {
 		shown := c.shownKeys()
 		return shown != nil && !slices.Contains(shown, key)
 	}
@@ -78,7 +78,8 @@ func checkConfigConflicts(c *clusterModel, t *topicModel) {
 	for _, k := range changes {
 		info, exists := topicconfig.KnownKey(k.Name)
 		value, isSet := t.want.Config[k.Name]
-		if exists && isSet && topicconfig.NeedsKafka3(k.Name, value) && runsKafka4(c.snapshot) {
+		needsKafka3 := exists && isSet && topicconfig.NeedsKafka3(k.Name, value)
+		if needsKafka3 && runsKafka4(c.snapshot) {
 			t.reject("invalid_config_value", t.source("config."+k.Name),
 				fmt.Sprintf("Invalid value for config %q of topic %q", k.Name, t.name),
 				fmt.Sprintf("Since Kafka 4.0, it must be %.0f or more.", info.Valid.Min))

@@ -29,6 +29,7 @@ func After(d *config.Desired, s *state.Snapshot, p *plans.Plan) *state.Snapshot 
 	return replayFrom(s, newTopology(d, s)).snapshotAfter(p)
 }
 
+// replayFrom returns a replay that begins with the snapshot as it is, so moves in flight keep running.
 func replayFrom(s *state.Snapshot, topo *topology) *replay {
 	return &replay{
 		start: s, topology: topo, configs: newConfigResolver(s),
@@ -102,7 +103,8 @@ func (r *replay) apply(s *plans.Step) (problem string) {
 				continue
 			}
 			p := &t.Partitions[m.Partition]
-			if !slices.Equal(p.Replicas, m.Before) && !slices.Equal(r.beforeDemotion[m.Key()], m.Before) {
+			startsAsPlanned := slices.Equal(p.Replicas, m.Before) || slices.Equal(r.beforeDemotion[m.Key()], m.Before)
+			if !startsAsPlanned {
 				problem = fmt.Sprintf("partition %d is on %v, not on %v", p.ID, p.Replicas, m.Before)
 			}
 			r.move(s.Kind, p, m)
@@ -149,8 +151,9 @@ func addUnplaced(t *state.Topic, s *plans.Step) {
 		return
 	}
 	replicas := make([]state.BrokerID, cmp.Or(s.ReplicationFactor, t.UsualFactor(), 1))
+	const firstUnusedID = state.NoLeader - 1
 	for i := range replicas {
-		replicas[i] = state.NoLeader - 1 - state.BrokerID(i)
+		replicas[i] = firstUnusedID - state.BrokerID(i)
 	}
 	for id := len(t.Partitions); id < s.Partitions.After; id++ {
 		p := state.Partition{ID: int32(id), Replicas: replicas, ISR: replicas, Leader: replicas[0], Size: state.KnownSize(0)}

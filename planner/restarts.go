@@ -46,15 +46,17 @@ func findUrgent(c *clusterModel, t *topicModel) (again bool) {
 }
 
 // cannotWait reports whether a partition's change cannot wait for a restarting broker. Such a change restores writes,
-// moves data off a nearly full disk, or shrinks the list to brokers that are down.
+// moves data off a nearly full disk, or shrinks the list to brokers that are down. A list also cannot wait if it
+// shrinks to one replica while its preferred leader is down.
 func cannotWait(c *clusterModel, t *topicModel, p *state.Partition) bool {
 	before, after := p.Target(), t.after[p.ID]
 	added := state.Without(after, before)
 	if len(added) == 0 {
-		shrinksToOne := len(after) == 1 && !c.broker(before[0]).Alive
-		return len(c.alive(after)) == 0 || shrinksToOne
+		keepsNoLiveBroker := len(c.alive(after)) == 0
+		preferredIsDown := !c.broker(before[0]).Alive
+		return keepsNoLiveBroker || (len(after) == 1 && preferredIsDown)
 	}
-	isFull := func(id state.BrokerID) bool {
+	relievesFullDisk := func(id state.BrokerID) bool {
 		disk := c.forecast().LogDir(id, p.LogDirs.On(id))
 		isNearlyFull := disk != nil && disk.Capacity-disk.Used < state.DiskReserve(disk.Capacity)
 		freesSpace := c.broker(id).Alive && p.Size.Bytes > 0
@@ -62,7 +64,7 @@ func cannotWait(c *clusterModel, t *topicModel, p *state.Partition) bool {
 	}
 	onlineAfter := c.countOnline(p, state.Without(after, added)) + len(added)
 	restoresWrites := needOf(c, t, p, c.countOnline(p, before), onlineAfter).Unwritable
-	return restoresWrites || slices.ContainsFunc(state.Without(before, after), isFull)
+	return restoresWrites || slices.ContainsFunc(state.Without(before, after), relievesFullDisk)
 }
 
 // awaitRestarts postpones the change of each partition that needs a restarting broker. The other
@@ -100,31 +102,34 @@ func neededRestarts(c *clusterModel, t *topicModel) map[int32][]state.BrokerID {
 // Kafka cannot complete a copy to that broker, or a move to a shorter list that includes it.
 func needsBroker(topo *topology, t *topicModel, p *state.Partition, b *brokerModel) bool {
 	before, after := p.Target(), t.after[p.ID]
-	had, has := slices.Contains(before, b.ID), slices.Contains(after, b.ID)
-	shrinks := len(after) < len(before)
+	isInOld, isInNew := slices.Contains(before, b.ID), slices.Contains(after, b.ID)
+	getsCopy := isInNew && !isInOld
+	isInShorterList := isInNew && len(after) < len(before)
 	switch {
-	case t.rules.Partitions[p.ID].Urgent: // It is placed on live brokers, so it waits only if its list just shrinks.
-		return has && shrinks && state.CountWithout(after, before) == 0
-	case has && (!had || shrinks):
+	case t.rules.Partitions[p.ID].Urgent:
+		// The copies of an urgent partition go to live brokers. So it waits only if it has no copies.
+		return isInShorterList && state.CountWithout(after, before) == 0
+	case getsCopy, isInShorterList:
 		return true
-	case had && !topo.broker(p.Leader).Alive:
+	case isInOld && !topo.broker(p.Leader).Alive:
 		return true // There is nothing to copy from.
 	case !needsRackOf(topo, t, b):
 		return false
-	case had:
+	case isInOld:
 		// The broker could be in any rack, so no rack can safely gain or lose a replica.
 		return !slices.Equal(topo.countByDomain(topo.indexes(before)), topo.countByDomain(topo.indexes(after)))
 	}
+	// The broker's unknown rack may be the one that the new list lacks.
 	return t.rules.RackSpread != placement.SpreadPerRack && costsRack(topo, before, after)
 }
 
 // costsRack reports whether a new list spans fewer racks than it could: it loses a rack, or adds a replica without
 // adding a rack.
 func costsRack(topo *topology, before, after []state.BrokerID) bool {
-	racksOf := func(list []state.BrokerID) int {
+	countRacks := func(list []state.BrokerID) int {
 		return len(lists.SortedUnique(lists.Map(list, func(id state.BrokerID) string { return topo.broker(id).Rack })))
 	}
 	added := max(0, len(after)-len(before))
-	possible := min(len(after), racksOf(before)+added)
-	return racksOf(after) < possible
+	possible := min(len(after), countRacks(before)+added)
+	return countRacks(after) < possible
 }

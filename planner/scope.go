@@ -21,7 +21,9 @@ import (
 // addresses, so a new kind of address must be added here.
 func declaredAddresses(d *config.Desired, s *state.Snapshot) (all []plans.Address) {
 	for _, t := range selectTopics(d, s) {
-		if t.want != nil || t.absent != nil || t.role == roleBroken || len(t.errors) > 0 {
+		hasDeclaration := t.want != nil || t.absent != nil
+		hasBrokenDeclaration := t.role == roleBroken || len(t.errors) > 0
+		if hasDeclaration || hasBrokenDeclaration {
 			all = append(all, plans.TopicAddress(t.name))
 		}
 	}
@@ -105,7 +107,8 @@ func suggestTarget(d *config.Desired, declared []plans.Address, target string) s
 	}
 	known = lists.SortedUnique(known)
 	for _, kind := range slices.Backward(plans.TargetPrefixes()) { // Topics come first.
-		if globs, err := d.ExpandTargets([]string{kind + target}); err == nil && len(addressesMatching(declared, globs)) > 0 {
+		globs, err := d.ExpandTargets([]string{kind + target})
+		if err == nil && len(addressesMatching(declared, globs)) > 0 {
 			return "Did you mean " + phrase.ShellWord(kind+target) + "? "
 		}
 	}
@@ -116,8 +119,8 @@ func suggestTarget(d *config.Desired, declared []plans.Address, target string) s
 // d is nil if the configuration could not be read.
 func DiagnosticsIn(scope plans.Scope, d *config.Desired, diags []diag.Diagnostic) []diag.Diagnostic {
 	affected := affectedBy(d, scope)
-	return slices.DeleteFunc(slices.Clone(diags), func(diag diag.Diagnostic) bool {
-		return diag.Address != "" && !affected.Has(plans.Address(diag.Address))
+	return slices.DeleteFunc(slices.Clone(diags), func(found diag.Diagnostic) bool {
+		return found.Address != "" && !affected.Has(plans.Address(found.Address))
 	})
 }
 
@@ -149,12 +152,12 @@ func warnPartial(c *clusterModel, topics []*topicModel, p *plans.Plan, r *diagno
 	if len(kept) > 0 {
 		detail += fmt.Sprintf("\nNot deleted: %s.", phrase.List("%q", kept))
 	}
-	isLeft := func(b *brokerModel) bool {
+	staysUndrained := func(b *brokerModel) bool {
 		isOnBroker := func(t *topicModel) bool { return t.live != nil && t.live.HasReplicasOn(b.ID) }
 		return b.noNewReplicas && slices.ContainsFunc(topics, isOnBroker)
 	}
-	if closed := c.brokersWhere(isLeft); len(closed) > 0 {
-		detail += fmt.Sprintf("\nThis plan does not drain broker %s.", phrase.List("%d", c.ids(closed)))
+	if undrained := c.brokersWhere(staysUndrained); len(undrained) > 0 {
+		detail += fmt.Sprintf("\nThis plan does not drain broker %s.", phrase.List("%d", c.ids(undrained)))
 	}
 	if len(c.config.Policies) > 0 {
 		detail += "\nYour policy blocks are checked only against this part of the plan."

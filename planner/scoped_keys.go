@@ -70,7 +70,10 @@ func (t *topicModel) changesFactor(partition int32) bool {
 
 // startsMoves reports whether the topic's own declaration can change existing partitions.
 func (t *topicModel) startsMoves() bool {
-	return t.choosesOrder() || (t.followsDeclaration() && len(t.keys.factor) > 0)
+	if !t.followsDeclaration() {
+		return false
+	}
+	return t.keys == nil || t.keys.replicas || t.keys.leaders || len(t.keys.factor) > 0
 }
 
 // choosesOrder reports whether the topic's rules decide the leaders of its existing partitions.

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"ballast/config"
+	"ballast/internal/lists"
 	"ballast/planner/plans"
 	"ballast/state"
 )
@@ -21,14 +22,16 @@ func newScopedModel(d *config.Desired, s *state.Snapshot, scope plans.Scope) (*c
 		emptiesOutsideScope := (block.Drain || block.Dead) && !within.Drain && !within.Dead
 		b.noNewReplicas = b.noNewReplicas || emptiesOutsideScope
 		b.demotedOutsideScope = block.NoLeaders && !within.NoLeaders
-		isInScope := func(dir config.LogDir) bool { return slices.Contains(within.LogDirs, dir) }
-		b.closeLogDirs(slices.DeleteFunc(slices.Clone(block.LogDirs), isInScope))
+		isOutsideScope := func(dir config.LogDir) bool { return !slices.Contains(within.LogDirs, dir) }
+		b.closeLogDirs(lists.Filter(block.LogDirs, isOutsideScope)) // newClusterModel has closed the others.
 	}
 	topics := selectTopics(c.config, s)
 	for _, t := range topics {
 		t.unmoved = scope.IsUnmoved(t.name)
-		// The other settings of an unmoved topic can depend on its moves. Only a merge checks each setting separately.
-		if !scope.Has(plans.TopicAddress(t.name)) || (t.unmoved && !scope.ByKeys) {
+		// An unmoved topic leaves the scope as a whole, because its other settings can depend on its moves. A merge
+		// keeps the topic, since it checks each setting separately.
+		leavesScope := t.unmoved && !scope.ByKeys
+		if !scope.Has(plans.TopicAddress(t.name)) || leavesScope {
 			excludeFromScope(c, t)
 		}
 		limitToKeys(scope, t)

@@ -57,19 +57,19 @@ func settingsOf(t *topicModel, named string) (keys []plans.Key) {
 	return keys
 }
 
-// missingTargetForMinISR returns the setting that a target has left out, and whose declared value would give the topic
-// enough replicas for its min ISR. It returns "" if there is none. The arguments factor and minISR are the values after
-// the plan.
+// missingTargetForMinISR returns the -target to add if a topic would have fewer replicas than its min ISR, or "" if no
+// target helps. For example, a block raises both numbers, but -target names only the min ISR. The result is then the
+// target of the replication factor. The arguments factor and minISR are the values after the plan.
 func missingTargetForMinISR(c *clusterModel, t *topicModel, factor, minISR int) string {
 	block := c.declared.Topic(t.name)
 	if t.keys == nil || c.scope.ByKeys || block == nil {
 		return ""
 	}
-	declared, err := strconv.Atoi(block.Config[state.MinISRConfig])
+	declaredMinISR, err := strconv.Atoi(block.Config[state.MinISRConfig])
 	switch {
 	case len(t.keys.factor) == 0 && block.ReplicationFactor >= minISR:
 		return plans.TopicKey(t.name, plans.FieldReplicationFactor, "").Target()
-	case err == nil && declared <= factor:
+	case err == nil && declaredMinISR <= factor:
 		return plans.TopicKey(t.name, plans.FieldConfig, state.MinISRConfig).Target()
 	}
 	return ""
@@ -95,7 +95,7 @@ func checkPartialLosses(d *config.Desired, s *state.Snapshot, p *plans.Plan, r *
 		}
 	}
 	for _, c := range lists.Filter(p.Values, func(c plans.ValueChange) bool { return c.LosesData() }) {
-		var whole plans.Plan
+		var whole plans.Plan // Its scope is unlimited, so it gets all differences of the block.
 		addValueChange(&whole, s, d.ValueBlock(c.Entity), "")
 		for e := range whole.Edits() {
 			if !p.Scope.HasKey(e.Key) && state.IsRetentionKey(c.Kind().Key(e.Item).Topic) {

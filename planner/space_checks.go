@@ -32,7 +32,8 @@ func orderForSpace(c *clusterModel, topics []*topicModel, layouts []*layout) *di
 	isTight := lists.Map(layouts, (*layout).IsTight)
 	for i, l := range layouts {
 		for _, r := range l.Replicas {
-			if isTight[i] && r.From == nil && r.Size > 0 {
+			arrivesWithData := r.From == nil && r.Size > 0
+			if isTight[i] && arrivesWithData {
 				copies[r.TopicPartition] = append(copies[r.TopicPartition], logdirs.Copy{Broker: &l.Broker, Replica: r})
 			}
 		}
@@ -63,13 +64,14 @@ func orderForSpace(c *clusterModel, topics []*topicModel, layouts []*layout) *di
 	return disks
 }
 
-// leaveOutBlocked leaves the blocked moves out of the plan, if they are repairs or serve the balance. Repairs and the
-// balance can be partial. The balance also does without the moves that overfill a log dir. It reports whether the
-// topics must be placed again.
+// leaveOutBlocked marks the moves that the next placement must do without, and reports whether it marked any. Only
+// repairs and the balance can be done in part. So it marks their blocked moves, and also the balance's moves that
+// overfill a log dir.
 func (d *diskPlan) leaveOutBlocked(c *clusterModel, topics []*topicModel) (again bool) {
 	for _, dir := range d.overfilled() {
 		for _, r := range dir.copies {
-			if t := topicNamed(topics, r.Topic); r.From == nil && t.balanced[r.Partition].Copies > 0 {
+			isFromOtherBroker := r.From == nil
+			if t := topicNamed(topics, r.Topic); isFromOtherBroker && t.balanced[r.Partition].Copies > 0 {
 				t.unbalanced = append(t.unbalanced, r.Partition)
 				again = true
 			}
@@ -82,7 +84,8 @@ func (d *diskPlan) leaveOutBlocked(c *clusterModel, topics []*topicModel) (again
 			t.unbalanced = append(t.unbalanced, id)
 			again = true
 		case repairOf(c, t, &t.live.Partitions[id]) != nil && t.rules.Partitions[id].Pin == nil:
-			again = awaitSpace(t, []int32{id})
+			awaitSpace(t, []int32{id})
+			again = true
 		}
 	}
 	return again
@@ -165,7 +168,8 @@ func fitsWithoutRackRule(c *clusterModel, layouts []*layout, t *topicModel, part
 		}
 		return !slices.Contains(t.after[partition], l.owner.ID) && slices.ContainsFunc(l.OpenDirs(), hasRoom)
 	})
-	return boundsOf(c.topology, t, p, int(p.RF)) != nil && p.Pin == nil && len(others) >= copies
+	followsRackRule := boundsOf(c.topology, t, p, int(p.RF)) != nil && p.Pin == nil
+	return followsRackRule && len(others) >= copies
 }
 
 // fewerRacksAdvice says how the given topics can do without the rack of a full broker, or returns "".

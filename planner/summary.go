@@ -13,10 +13,13 @@ import (
 func summarize(p *plans.Plan, topics []*topicModel) (s plans.Summary) {
 	s.Add(p.Edits())
 	for _, t := range topics {
+		if t.change != nil || t.outOfScope {
+			continue // The edits have counted the topic, or it was not compared.
+		}
 		switch {
-		case t.change != nil, t.outOfScope: // The edits have counted the topic, or it was not compared.
 		case t.role == roleDeclared:
-			if len(t.errors) == 0 && !t.hasWaiting() && t.keys == nil { // Settings outside of the scope can differ.
+			wasFullyCompared := len(t.errors) == 0 && t.keys == nil
+			if wasFullyCompared && !t.hasWaiting() {
 				s.TopicsUnchanged++
 			}
 		case t.role != roleAbsent && t.role != roleBroken && !t.isJournal:

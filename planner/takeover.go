@@ -24,8 +24,11 @@ func (c *clusterModel) knowsOwnMoves() bool {
 // demotionOf returns the value of plans.Assignment.Interim for a partition that ends on the given replicas.
 // It is nil unless a broker with leaders = false leads the partition, or is its preferred leader.
 //
-// The demoted broker stays the leader until a move ends if another tool started that move, if none of the move's
-// targets is in sync, or if the move includes an unregistered broker.
+// It is also nil if the list cannot be reordered now:
+//   - the topic has observers,
+//   - the list names an unregistered broker,
+//   - another tool is moving the partition, or
+//   - no replica that is allowed to lead is in sync.
 func demotionOf(c *clusterModel, t *topicModel, p *state.Partition, after []state.BrokerID) []state.BrokerID {
 	if !c.broker(p.Leader).demoted && !prefersDemoted(c.topology, p.Target()) {
 		return nil
@@ -41,13 +44,15 @@ func demotionOf(c *clusterModel, t *topicModel, p *state.Partition, after []stat
 // It prefers the planned leader and then the present leader, since both save a later election.
 func interimOrder(topo *topology, p *state.Partition, after []state.BrokerID) []state.BrokerID {
 	before := p.Target()
-	for _, id := range slices.Concat(after[:1], []state.BrokerID{p.Leader}, after, before) {
+	plannedLeader := after[0]
+	candidates := slices.Concat([]state.BrokerID{plannedLeader, p.Leader}, after, before)
+	for _, id := range candidates {
 		b := topo.broker(id)
 		canLeadNow := slices.Contains(before, id) && b.isAllowedToLead() && b.ReplicaState(p) == state.InSync
 		if !canLeadNow {
 			continue
 		}
-		if id == after[0] && state.SameSet(before, after) {
+		if id == plannedLeader && state.SameSet(before, after) {
 			return after // The planned list needs no copy, so it can be submitted at once.
 		}
 		return ledBy(topo, before, id)
@@ -55,8 +60,8 @@ func interimOrder(topo *topology, p *state.Partition, after []state.BrokerID) []
 	return nil
 }
 
-// keepInterimLeaders makes the interim leader of a moving partition final, if the plan only needs its demotion. The run
-// then ends after the demotion, instead of waiting for the copy and electing again.
+// keepInterimLeaders handles the partitions that are already moving, and that the plan changes only to demote their
+// leader. The list of the demotion becomes their final list. The run then need not wait for the copy and elect again.
 func keepInterimLeaders(c *clusterModel, t *topicModel) {
 	requiresLeaders := t.want != nil && t.want.Leaders.Required
 	needsOnlyDemotion := !t.startsMoves() && c.config.Balance == nil && !requiresLeaders
@@ -65,8 +70,8 @@ func keepInterimLeaders(c *clusterModel, t *topicModel) {
 	}
 	for i := range t.livePartitions() {
 		p := &t.live.Partitions[i]
-		isPinned := t.want != nil && t.want.Replicas.Pin[p.ID] != nil
-		if !p.InFlight() || !state.SameSet(p.Target(), t.after[i]) || isPinned {
+		keepsRunningMove := p.InFlight() && state.SameSet(p.Target(), t.after[i])
+		if !keepsRunningMove || t.isPinned(p.ID) {
 			continue
 		}
 		interim := demotionOf(c, t, p, t.after[i])
@@ -114,19 +119,24 @@ func withInheritedCopies(s *state.Snapshot, inherited map[state.TopicPartition][
 	return plans.WithCopies(s, kept)
 }
 
-// revertsDrain reports whether the plan cancels ballast's running move because it ends a drain. The move must only take
-// replicas off brokers whose drain ends. All old replicas must be in sync, and able to stay.
+// revertsDrain reports whether the plan cancels one of ballast's running moves, because the drain behind that move is
+// called off with drain = false. That must hold for every broker that the move removes. All old replicas must also be
+// in sync, and able to stay.
 func revertsDrain(c *clusterModel, t *topicModel, p *state.Partition) bool {
 	if !c.ownsMove(t, p) || len(p.Adding) != len(p.Removing) || c.runningMove(t, p).Inherited != nil {
 		return false
 	}
 	for _, id := range state.Without(p.Replicas, p.Adding) {
 		b := c.broker(id)
+		isBeingEmptied := b.drains || b.noNewReplicas || b.evicts(p)
+		canStay := b.ReplicaState(p) == state.InSync && !b.Cordoned && !isBeingEmptied
+		if !canStay {
+			return false
+		}
 		// drain = false can stay in the files for good. Only a merge or a cordon shows that a drain ends now.
 		endsDrain := c.config.DeclaredBroker(id).Undrain && (c.scope.ByKeys || b.cordons != nil)
-		canStay := b.ReplicaState(p) == state.InSync && !b.Cordoned && !b.drains && !b.noNewReplicas && !b.evicts(p)
 		canReturn := endsDrain && c.allows(t.want, b)
-		if !canStay || (slices.Contains(p.Removing, id) && !canReturn) {
+		if slices.Contains(p.Removing, id) && !canReturn {
 			return false
 		}
 	}
@@ -155,7 +165,8 @@ func markOwnCordons(c *clusterModel, p *plans.Plan) {
 		// The configs of a broker can be unknown, for instance while it is down.
 		_, supportsCordon := b.Config[state.CordonConfig]
 		row.KeepsCordon = c.declared.DeclaredBroker(b.ID).Drain && (supportsCordon || b.Config == nil)
-		// If a run postpones demotions, it sets the cordon first. The run that resumes the plan must lift it.
+		// A cordon that this plan sets counts too. A run can postpone its demotions and set the cordon first. The run
+		// that resumes the plan must then lift that cordon.
 		mayBeCordoned := b.Cordoned || row.Cordons != nil
 		reordersIt := func(s plans.Step) bool { return s.Reorders(b.ID) }
 		row.LiftsCordon = row.KeepsCordon && mayBeCordoned && slices.ContainsFunc(p.Steps, reordersIt)

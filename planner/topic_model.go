@@ -90,6 +90,16 @@ func (t *topicModel) followsDeclaration() bool {
 	return t.role == roleDeclared || t.role == roleFollowsDefaults
 }
 
+// isPinned reports whether the topic's rules have a pin for a partition.
+func (t *topicModel) isPinned(partition int32) bool {
+	return t.want != nil && t.want.Replicas.Pin[partition] != nil
+}
+
+// isOnExcludeList reports whether unmanaged.exclude matches the topic. It is false if the topic follows its own block.
+func (t *topicModel) isOnExcludeList(d *config.Desired) bool {
+	return t.role != roleDeclared && wildcard.MatchAny(d.Unmanaged.Exclude, t.name)
+}
+
 // livePartitions returns the partitions that exist now.
 func (t *topicModel) livePartitions() []state.Partition {
 	if t.live == nil {
@@ -173,6 +183,7 @@ func (t *topicModel) assignRole(d *config.Desired) {
 	case t.role == roleUnmanaged && !wildcard.MatchAny(d.Unmanaged.Exclude, t.name):
 		t.useUndeclaredRules(d)
 	}
+	// Even a topic that got no rules above must leave dead brokers.
 	if t.role == roleUnmanaged && t.onDeadBroker(d) {
 		t.role = roleLeavesDead
 	}
@@ -257,18 +268,17 @@ type topicPlacement struct {
 	rules *placement.Topic
 	// eligibleIn is the number of eligible brokers in each rack and site.
 	eligibleIn []int16
-	// leavesCordons has the partitions that leaveCordons takes off cordoned brokers.
+	// leavesCordons has the partitions that must leave brokers which are cordoned for a drain outside of the scope.
 	leavesCordons map[int32]bool
-	// awaitsSync has the partitions that awaitSync leaves unchanged, each with the lagging replicas that it waits
-	// for.
+	// awaitsSync has the partitions that stay as they are until replicas catch up, each with those replicas.
 	awaitsSync map[int32][]state.BrokerID
-	// awaitsSpace has the partitions that awaitSpace leaves unchanged.
+	// awaitsSpace has the partitions that stay as they are because no disk has the space for their repair.
 	awaitsSpace map[int32]bool
 	// unbalanced has the partitions that the balance block must not move, because their copies did not fit.
 	unbalanced []int32
-	// awaitsRestart has the partitions that awaitRestarts leaves unchanged, each with the brokers that it waits for.
+	// awaitsRestart has the partitions that stay as they are until brokers are back, each with those brokers.
 	awaitsRestart map[int32][]state.BrokerID
-	// urgent has the partitions that findUrgent places on live brokers.
+	// urgent has the partitions that cannot wait for a restarting broker, and are placed on live brokers instead.
 	urgent map[int32]bool
 
 	// after has the replica list of each partition after the plan.

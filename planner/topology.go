@@ -141,7 +141,7 @@ func (t *topology) broker(id state.BrokerID) *brokerModel {
 // has reports whether a broker is registered or has a replica.
 func (t *topology) has(id state.BrokerID) bool { return t.byID.Get(id) != nil }
 
-// rackIndex returns a rack's index in racks, or len(racks).
+// rackIndex returns a rack's index in racks. For "" or an unknown rack, it returns len(racks).
 func (t *topology) rackIndex(rack string) int16 {
 	if i, ok := slices.BinarySearch(t.racks, rack); ok {
 		return int16(i)
@@ -189,7 +189,8 @@ func (t *topology) alive(list []state.BrokerID) []state.BrokerID {
 	return out
 }
 
-// eligibleFor returns those of a topic's eligible brokers that one of its partitions can use.
+// eligibleFor returns those of a topic's eligible brokers that one of its partitions can use. They include
+// restarting brokers, unless the partition is urgent.
 func (t *topology) eligibleFor(p *placement.Partition, rules *placement.Topic) []int16 {
 	if !p.Urgent {
 		return rules.Eligible
@@ -219,7 +220,7 @@ func (t *topology) usedRacks() []string {
 
 // withoutRack returns the ids of the given brokers that have no rack.
 func (t *topology) withoutRack(indexes []int16) []state.BrokerID {
-	return t.ids(slices.DeleteFunc(slices.Clone(indexes), func(at int16) bool { return t.brokers[at].Rack != "" }))
+	return t.ids(lists.Filter(indexes, func(at int16) bool { return t.brokers[at].Rack == "" }))
 }
 
 // countByDomain returns how many of the given brokers each rack and each site has.
@@ -255,7 +256,7 @@ func (t *topology) byRack(indexes []int16) string {
 	for i, rack := range t.racks {
 		parts = append(parts, fmt.Sprintf("rack %q: %d", rack, counts[i]))
 	}
-	if n := counts[len(t.racks)]; n > 0 || len(parts) == 0 {
+	if n := counts[t.domains.NoRack()]; n > 0 || len(parts) == 0 {
 		parts = append(parts, fmt.Sprintf("without a rack: %d", n))
 	}
 	return strings.Join(parts, ", ")

@@ -7,7 +7,6 @@ import (
 	"ballast/config"
 	"ballast/internal/lists"
 	"ballast/internal/phrase"
-	"ballast/internal/wildcard"
 	"ballast/planner/plans"
 	"ballast/state"
 )
@@ -74,7 +73,7 @@ func whyUnchanged(c *clusterModel, t *topicModel, p *state.Partition) hindrance 
 		return hindrance{plans.Blocked, "the topic cannot move"}
 	case len(t.errors) > 0 || t.role == roleBroken:
 		return hindrance{plans.Blocked, "the topic has errors"}
-	case isLost(c.topology, p), awaitsFailedDisk(c.topology, p):
+	case lacksSource(c.topology, p):
 		return hindrance{plans.Blocked, "there is no replica to copy from"}
 	case t.awaitsSpace[p.ID]:
 		return hindrance{plans.Blocked, "no disk has enough space"}
@@ -90,7 +89,7 @@ func whyUnchanged(c *clusterModel, t *topicModel, p *state.Partition) hindrance 
 		return hindrance{plans.Waiting, "a broker is down"}
 	case len(cordoned) > 0:
 		return hindrance{plans.Blocked, fmt.Sprintf("broker %d is cordoned", cordoned[0])}
-	case t.want != nil && t.want.Replicas.Pin[p.ID] != nil:
+	case t.isPinned(p.ID):
 		return heldByPin
 	}
 	return heldByRules
@@ -127,7 +126,8 @@ func unmetOfTopic(c *clusterModel, t *topicModel) (unmet []plans.Unmet) {
 
 func judgeFactor(c *clusterModel, t *topicModel, p *state.Partition) hindrance {
 	factor := t.want.ReplicationFactor
-	if factor == 0 || len(t.after[p.ID]) == factor || !t.changesFactor(p.ID) || t.want.Replicas.Pin[p.ID] != nil {
+	needsFactor := factor != 0 && t.changesFactor(p.ID) && !t.isPinned(p.ID)
+	if !needsFactor || len(t.after[p.ID]) == factor {
 		return hindrance{}
 	}
 	return whyUnchanged(c, t, p)
@@ -176,12 +176,15 @@ func isMisplaced(c *clusterModel, t *topicModel, p *state.Partition) bool {
 func judgeLeader(c *clusterModel, t *topicModel, p *state.Partition) hindrance {
 	// A merged change stays pending until all replicas could lead, even if the leader is as declared for now.
 	mayDiffer := c.scope.ByKeys || declaredLeader(c.topology, t, int(p.ID)) != t.after[p.ID][0]
+	if !mayDiffer || t.isPinned(p.ID) { // judgeReplicas judges the leader of a pin.
+		return judgeSuccessors(c, t, p)
+	}
 	rules := &t.rules.Partitions[p.ID]
+	hasBrokerDown := len(c.alive(t.after[p.ID])) < len(t.after[p.ID])
 	switch {
-	case !mayDiffer, t.want.Replicas.Pin[p.ID] != nil: // The leader is right, or judgeReplicas judges the pin.
 	case t.hasObservers:
 		return hindrance{plans.Exempt, whyUnchanged(c, t, p).why}
-	case rules.Frozen, len(c.alive(t.after[p.ID])) < len(t.after[p.ID]):
+	case rules.Frozen, hasBrokerDown:
 		return hindrance{plans.Temporary, whyUnchanged(c, t, p).why}
 	case len(rules.OutOfISR) > 0:
 		return hindrance{plans.Temporary, outOfSync.why}
@@ -237,12 +240,14 @@ func unmetOfBroker(c *clusterModel, topics []*topicModel, plan *plans.Plan, bloc
 }
 
 func judgeDrain(c *clusterModel, b *brokerModel, t *topicModel, p *state.Partition) hindrance {
-	switch stays := slices.Contains(t.after[p.ID], b.ID); {
+	stays, isLeaving := slices.Contains(t.after[p.ID], b.ID), slices.Contains(p.Removing, b.ID)
+	applyAwaitsMove := t.planned() || c.ownsMove(t, p)
+	switch {
 	case stays && !b.dead && t.isExcluded():
 		return excluded
 	case stays:
 		return whyUnchanged(c, t, p)
-	case slices.Contains(p.Removing, b.ID) && !t.planned() && !c.ownsMove(t, p): // Apply waits for all other moves.
+	case isLeaving && !applyAwaitsMove:
 		if !c.knowsOwnMoves() {
 			return hindrance{plans.Waiting, "they are still moving"}
 		}
@@ -284,8 +289,9 @@ func judgeLastPlace(c *clusterModel, b *brokerModel, t *topicModel, p *state.Par
 func judgePromotion(c *clusterModel, b *brokerModel, t *topicModel, p *state.Partition) hindrance {
 	after := t.after[p.ID]
 	restarting := slices.IndexFunc(after, func(id state.BrokerID) bool { return c.broker(id).isRestarting() })
+	isFollower := slices.Index(after, b.ID) > 0
 	switch {
-	case slices.Index(after, b.ID) < 1: // The broker is not a follower of the partition.
+	case !isFollower:
 		return hindrance{}
 	case restarting >= 0:
 		return brokerDown(plans.Temporary, after[restarting])
@@ -307,21 +313,20 @@ func unmetOfLogDir(
 		const reason = "the broker is down, so its log dirs are unknown"
 		return []plans.Unmet{{Key: key, State: plans.Temporary, Reason: reason}}
 	}
-	leaves := map[*state.Partition]bool{}
+	changesLogDir := map[*state.Partition]bool{}
 	for _, m := range plan.LogDirMoves {
 		if m.Broker == b.ID {
-			leaves[c.snapshot.Partition(m.TopicPartition)] = true
+			changesLogDir[c.snapshot.Partition(m.TopicPartition)] = true
 		}
 	}
 	hasFailed := b.LogDir(dir.Path) != nil && b.LogDir(dir.Path).Offline
 	const problem = "a log dir that should be empty still has replicas of %s"
 	return unmetPartitions(key, problem, topics, func(t *topicModel, p *state.Partition) hindrance {
 		isInDir := b.LogDirOf(p) == dir.Path || (hasFailed && b.replacesFailed(p))
-		isListed := t.role != roleDeclared && wildcard.MatchAny(c.config.Unmanaged.Exclude, t.name)
 		switch {
-		case !isInDir, leaves[p], !staysOnBroker(t, p, b.ID):
+		case !isInDir, changesLogDir[p], !staysOnBroker(t, p, b.ID):
 			return hindrance{}
-		case !dir.Dead && (isListed || t.isExcluded()):
+		case !dir.Dead && (t.isOnExcludeList(c.config) || t.isExcluded()):
 			return excluded
 		}
 		return whyUnchanged(c, t, p)

@@ -32,10 +32,16 @@ func (u unmovableTopics) addFrom(p *plans.Plan) (added bool) {
 		if d.Severity != diag.SeverityError || !isTopic || isKnown {
 			continue
 		}
-		// The error of a topic in the scope stops the plan, unless it is about placement and a broker block has work.
-		canStay := !p.Scope.Has(address) || (forBrokers && isPlacementError(d))
-		if p.Scope.ByKeys { // A merge first leaves out the topic's own moves, which may have caused the error.
+		var canStay bool
+		switch {
+		case p.Scope.ByKeys:
+			// The topic's own moves may have caused the error. A merge must first try without them.
 			canStay = !slices.ContainsFunc(p.Scope.KeysOf(address), plans.Key.CanMove)
+		case p.Scope.Has(address):
+			// Such an error usually stops the plan. But an error of placement must not stop a drain or a repair.
+			canStay = forBrokers && isPlacementError(d)
+		default:
+			canStay = true
 		}
 		if canStay {
 			u[name] = d

@@ -80,16 +80,17 @@ func rejectHidden(c *clusterModel, t *topicModel) {
 // move only gets a warning: its plan is not empty anyway, and the broker may need the drain because it is failing.
 func checkCordon(c *clusterModel, b *config.Broker, r *diagnostics) {
 	live := c.snapshot.Broker(b.ID)
-	if live == nil || !live.Alive || (!b.Drain && !b.Undrain) {
+	hasDrainSetting := b.Drain || b.Undrain
+	if !hasDrainSetting || live == nil || !live.Alive {
 		return
 	}
-	_, canCordon := live.Config[state.CordonConfig]
+	_, supportsCordon := live.Config[state.CordonConfig]
 	dirs, dirsUnread := c.snapshot.FindUnread(state.PartLogDirs, fmt.Sprint(b.ID))
 	configs, configsUnread := c.snapshot.FindUnread(state.PartBrokerConfig, fmt.Sprint(b.ID))
-	mayCordon := canCordon || configsUnread
+	maySupportCordon := supportsCordon || configsUnread
 	var why state.Unread
 	switch {
-	case dirsUnread && mayCordon: // It is unknown whether the broker is cordoned.
+	case dirsUnread && maySupportCordon: // It is unknown whether the broker is cordoned.
 		why = dirs
 	case configsUnread && live.Cordoned != b.Drain: // The cordon differs, but the broker may not support cordons.
 		why = configs
@@ -170,7 +171,8 @@ const maxNewReplicasOfTeam = maxNewReplicas / 20
 func newReplicas(topics []*topicModel) (growing []*topicModel, replicas int) {
 	for _, t := range topics {
 		added := t.partitionCount() - len(t.livePartitions())
-		if added > 0 && added <= maxNewPartitions && len(t.errors) == 0 {
+		isTooLarge := added > maxNewPartitions // checkPartitions rejects such a topic.
+		if added > 0 && !isTooLarge && len(t.errors) == 0 {
 			growing = append(growing, t)
 			replicas += added * max(t.newFactor(), 1)
 		}
@@ -276,35 +278,34 @@ func checkMinISR(c *clusterModel, t *topicModel) {
 	if !t.planned() || !t.followsDeclaration() || rf == 0 {
 		return
 	}
-	minimum := c.configs.declaredMinISR(t)
-	attribute := "replication_factor"
-	_, declares := t.want.Config[state.MinISRConfig]
+	minISR := c.configs.declaredMinISR(t)
+	_, declaresMinISR := t.want.Config[state.MinISRConfig]
 	// The plan resets the topic's override, and the inherited value is higher.
-	inheritsMore := !declares && t.live != nil && minimum > c.configs.minISR(t.live.Config)
+	inheritsMore := !declaresMinISR && t.live != nil && minISR > c.configs.minISR(t.live.Config)
 	isFactorUnknown := c.snapshot.NotOffered.Replicas && t.want.ReplicationFactor == 0
-	lowersFactor := t.want.ReplicationFactor != 0 && rf < orEmpty(t.live).ReplicationFactor()
-	switch {
-	case isFactorUnknown:
-		if inheritsMore && c.declaredFactor(t) < minimum {
-			t.reject("rf_below_min_isr", t.source(attribute),
+	if isFactorUnknown {
+		if inheritsMore && c.declaredFactor(t) < minISR {
+			t.reject("rf_below_min_isr", t.source("replication_factor"),
 				fmt.Sprintf("Topic %q would inherit min.insync.replicas = %d, and may have fewer replicas",
-					t.name, minimum),
+					t.name, minISR),
 				"The cluster does not list them. "+
 					"Declare the topic's replication_factor, or keep its min_insync_replicas.")
 		}
 		return
-	case declares:
-		attribute = "config." + state.MinISRConfig
-	case !inheritsMore && !lowersFactor:
-		return // Nothing in the declaration makes the topic worse.
 	}
-	if minimum <= rf {
+	lowersFactor := t.want.ReplicationFactor != 0 && rf < orEmpty(t.live).ReplicationFactor()
+	isCausedByDeclaration := declaresMinISR || inheritsMore || lowersFactor
+	if minISR <= rf || !isCausedByDeclaration {
 		return
+	}
+	attribute := "replication_factor"
+	if declaresMinISR {
+		attribute = "config." + state.MinISRConfig
 	}
 	const effect = "Producers with acks=all would fail. "
 	replicas := phrase.Count(rf, "replica")
-	summary := fmt.Sprintf("Topic %q would have %s, but min.insync.replicas is %d", t.name, replicas, minimum)
-	if target := missingTargetForMinISR(c, t, rf, minimum); target != "" {
+	summary := fmt.Sprintf("Topic %q would have %s, but min.insync.replicas is %d", t.name, replicas, minISR)
+	if target := missingTargetForMinISR(c, t, rf, minISR); target != "" {
 		t.reject("rf_below_min_isr", t.source(attribute), summary, effect+"Add -target "+target+".")
 		return
 	}
@@ -377,11 +378,11 @@ func checkDeletion(c *clusterModel, t *topicModel) {
 		return
 	}
 	held := t.live.Size()
-	a := t.absent
+	block := t.absent
 	offersNoSizes := c.snapshot.Lacks(state.DescribeLogDirsAPI)
 	switch {
-	case offersNoSizes && !a.AllowUnknownSize && !t.live.HasNoRecords():
-		t.reject("absent_topic_size_unknown", a.Source,
+	case offersNoSizes && !block.AllowUnknownSize && !t.live.HasNoRecords():
+		t.reject("absent_topic_size_unknown", block.Source,
 			fmt.Sprintf("Topic %q will not be deleted because its size is unknown", t.name),
 			"The cluster offers no sizes, and the topic's offsets do not show that it is empty.",
 			diag.Remedy{
@@ -390,16 +391,16 @@ func checkDeletion(c *clusterModel, t *topicModel) {
 				Declare: "allow_unknown_size = true",
 			})
 	case !held.Known && !offersNoSizes:
-		t.reject("absent_topic_size_unknown", a.Source,
+		t.reject("absent_topic_size_unknown", block.Source,
 			fmt.Sprintf("Topic %q will not be deleted because its size is unknown", t.name),
 			fmt.Sprintf("Not all of its partitions have a size that could be read, so max_bytes = %d cannot be checked. "+
-				"ballast needs Describe on the cluster (DescribeLogDirs).", a.MaxBytes))
-	case held.Bytes > a.MaxBytes:
+				"ballast needs Describe on the cluster (DescribeLogDirs).", block.MaxBytes))
+	case held.Bytes > block.MaxBytes:
 		problem := "is too large"
-		if a.MaxBytes == 0 {
+		if block.MaxBytes == 0 {
 			problem = "is not empty"
 		}
-		t.reject("absent_topic_too_large", a.Source,
+		t.reject("absent_topic_too_large", block.Source,
 			fmt.Sprintf("Topic %q %s (%s), so it will not be deleted", t.name, problem, phrase.Bytes(held.Bytes)),
 			"",
 			diag.Remedy{
@@ -407,8 +408,8 @@ func checkDeletion(c *clusterModel, t *topicModel) {
 				In:      "its block",
 				Declare: fmt.Sprint("max_bytes = ", held.Bytes),
 			})
-	case t.live.HasRemoteData() && !a.AllowRemote:
-		t.reject("absent_topic_remote", a.Source,
+	case t.live.HasRemoteData() && !block.AllowRemote:
+		t.reject("absent_topic_remote", block.Source,
 			fmt.Sprintf("Topic %q has data in tiered storage, so it will not be deleted", t.name),
 			"max_bytes does not cover that data.",
 			diag.Remedy{Purpose: "To delete it, too", In: "its block", Declare: "allow_remote = true"})
@@ -420,7 +421,10 @@ func checkDeletion(c *clusterModel, t *topicModel) {
 func checkRemoteRecords(topics []*topicModel, r *diagnostics) {
 	for _, t := range topics {
 		mustBeEmpty := t.isDeleted() && t.live != nil && t.absent.MaxBytes == 0
-		if mustBeEmpty && t.live.Size().Known && t.live.HasRemoteData() && !t.live.HasNoRecords() {
+		if !mustBeEmpty || !t.live.Size().Known { // checkDeletion decides about a topic of unknown size.
+			continue
+		}
+		if t.live.HasRemoteData() && !t.live.HasNoRecords() {
 			r.fail("absent_topic_too_large", t.name, t.absent.Source,
 				fmt.Sprintf("Topic %q can have records in tiered storage, so it will not be deleted", t.name),
 				"Without max_bytes, the topic must be empty. That limit counts only the data on the brokers.",

@@ -125,11 +125,10 @@ func removeValuesOf(
 	}
 }
 
-// checkValueRefusals reports the edits that Kafka is known to refuse. The argument refusal is the reason
-// for which a live cluster has refused a trial of the whole change, or "". It is reported only if no
-// single edit has an error.
+// checkValueRefusals reports the edits that Kafka is known to refuse. The argument refusal is the brokers' error for a
+// validate-only request with the whole change, or "". That error is reported only if no single edit has an error.
 func checkValueRefusals(c *plans.ValueChange, b *config.ValueBlock, refusal string, r *diagnostics) {
-	reported := len(r.list)
+	countBefore := len(r.list)
 	for _, v := range c.Values {
 		fail := func(summary, detail string, remedies ...diag.Remedy) {
 			r.failAbout(plans.EntityAddress(c.Entity), plans.ValueRefused, b.At(v.Name), summary, detail, remedies...)
@@ -152,7 +151,8 @@ func checkValueRefusals(c *plans.ValueChange, b *config.ValueBlock, refusal stri
 					fmt.Sprintf("Apply a value from %d to %d first.", max(1, before/2), 2*before))
 		}
 	}
-	if refusal != "" && len(r.list) == reported {
+	someEditFailed := len(r.list) > countBefore
+	if refusal != "" && !someEditFailed {
 		r.failAbout(plans.EntityAddress(c.Entity), plans.ValueRefused, b.Source,
 			"The brokers refuse the change to "+c.Entity.Words(),
 			refusal+"\nCorrect the block so that Kafka accepts it.")
@@ -170,14 +170,14 @@ func checkOverridesFirst(d *config.Desired, c *plans.ValueChange, b *config.Valu
 			}
 			return slices.Contains(d.Broken, name) || d.IsOfBrokenTeam(name)
 		}
-		var early []string
+		var stillInheriting []string
 		for _, lost := range v.Losses {
-			early = append(early, lists.Filter(lost.Topics, mayDeclareOwnValue)...)
+			stillInheriting = append(stillInheriting, lists.Filter(lost.Topics, mayDeclareOwnValue)...)
 		}
-		if len(early) == 0 {
+		if len(stillInheriting) == 0 {
 			continue
 		}
-		topics := phrase.NounAndList("topic", "%q", lists.SortedUnique(early))
+		topics := phrase.NounAndList("topic", "%q", lists.SortedUnique(stillInheriting))
 		r.failAbout(plans.EntityAddress(c.Entity), plans.ValueUnsafe, b.At(v.Name),
 			fmt.Sprintf("%s would delete records of %s", v.Name, topics),
 			"Their blocks declare "+key+", or have errors, but they still inherit it. Apply their blocks first.")
@@ -201,7 +201,7 @@ func checkJournalLimits(
 		key := c.Kind().Key(v.Name).Topic
 		// A journal topic that does not exist yet will inherit the default, too.
 		inherits := j.Backend == config.KafkaJournal && (s.Topic(j.Topic) == nil || slices.Contains(v.Topics, j.Topic))
-		lowest := journalLimits[key]
+		lowest := journalLimits[key] // It is 0 for any other config.
 		if inherits && v.After != nil && plans.ParseLimit(*v.After) < lowest {
 			r.failAbout(plans.EntityAddress(c.Entity), plans.ValueUnsafe, b.At(v.Name),
 				fmt.Sprintf("%s = %s would keep ballast from writing its journal", v.Name, *v.After),
@@ -249,6 +249,8 @@ func valuesAfter(before map[string]string, edits []plans.ValueEdit) map[string]s
 	return after
 }
 
+// withDefaults returns a topic after a change of the defaults. Only the topic's own overrides stay. A per-broker value
+// is replaced too: it comes from whichever broker answered, and the other brokers can still use the new default.
 func withDefaults(t state.Topic, c *plans.ValueChange) state.Topic {
 	t.Config = maps.Clone(t.Config)
 	for _, v := range c.Values {
@@ -329,7 +331,7 @@ func undeclaredValues(d *config.Desired, changes []plans.ValueChange) string {
 	for _, c := range changes {
 		b := d.ValueBlock(c.Entity)
 		if d.AbsentPrincipal(c.Principal()) != nil {
-			b = &config.ValueBlock{}
+			b = &config.ValueBlock{} // An absent principal asks for no values, like an empty block.
 		}
 		for _, v := range c.Values {
 			if b == nil || !asksForValue(b, c.Entity, v.StepConfig) {

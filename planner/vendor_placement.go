@@ -57,10 +57,12 @@ func parseConstraint(t *topicModel) (constraint rackConstraint, hasObservers boo
 func (constraint rackConstraint) bounds(topo *topology, replicas []int16, rf int16) []placement.Bound {
 	bounds := topo.domains.Unbounded(rf)
 	var total placement.Bound
-	for rack, now := range topo.countByDomain(replicas)[:len(topo.racks)] {
+	held := topo.countByDomain(replicas)
+	for rack, name := range topo.racks {
+		now := held[rack]
 		wanted := now
 		if len(constraint) > 0 {
-			wanted = constraint[topo.racks[rack]]
+			wanted = constraint[name]
 		}
 		bounds[rack] = placement.Exactly(wanted).Including(now)
 		total.Min += bounds[rack].Min

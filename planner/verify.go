@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"ballast/config/diag"
+	"ballast/internal/lists"
 	"ballast/internal/phrase"
 	"ballast/planner/placement"
 	"ballast/planner/plans"
@@ -45,6 +46,7 @@ func remainingDifference(c *clusterModel, t *topicModel, end *state.Topic) strin
 	case end == nil:
 		return "it does not create the topic"
 	}
+	// Planning again from the end state must find nothing to change.
 	ended := *t
 	ended.live = end
 	if rest := changeOf(c, &ended); rest != nil && !onlyElectsLagging(c.topology, t, rest) {
@@ -81,11 +83,11 @@ func remainingDifference(c *clusterModel, t *topicModel, end *state.Topic) strin
 // onlyElectsLagging reports whether a change does nothing but elect replicas that lagged before the plan. The
 // replay assumes that they catch up during a move, but the plan cannot rely on that and so has no such election.
 func onlyElectsLagging(topo *topology, t *topicModel, change *plans.Change) bool {
-	doesMore := func(a plans.Assignment) bool {
+	electsLagging := func(a plans.Assignment) bool {
 		isElection := slices.Equal(a.Before, a.After) && int(a.Partition) < len(t.livePartitions())
-		return !isElection || topo.broker(a.After[0]).ReplicaState(&t.live.Partitions[a.Partition]) != state.Lagging
+		return isElection && topo.broker(a.After[0]).ReplicaState(&t.live.Partitions[a.Partition]) == state.Lagging
 	}
-	return len(change.Config) == 0 && !slices.ContainsFunc(change.Assignments, doesMore)
+	return len(change.Config) == 0 && lists.All(change.Assignments, electsLagging)
 }
 
 // whyAssignmentFails says why an assignment cannot work, or returns "". Kafka would refuse a list with an
@@ -160,16 +162,17 @@ func brokenPlacement(topo *topology, t *topicModel, partition int32) string {
 	case len(list) != int(p.RF):
 		return fmt.Sprintf("are not %s", phrase.Count(int(p.RF), "replica"))
 	}
-	waits := false
+	skipsRackRule := false
 	for _, id := range list {
 		switch b := topo.broker(id); {
 		case slices.Contains(p.Stays, b.index), b.isDown():
-			waits = true
+			skipsRackRule = true
 		case !t.rules.IsEligible(b.index):
 			return fmt.Sprintf("has the ineligible broker %d", id)
 		}
 	}
-	if d, isBroken := brokenBound(topo, boundsOf(topo, t, p, len(list)), list, len(list)); isBroken && !waits {
+	bounds := boundsOf(topo, t, p, len(list))
+	if d, isBroken := brokenBound(topo, bounds, list, len(list)); isBroken && !skipsRackRule {
 		return fmt.Sprintf("breaks the %s rule", d.kind)
 	}
 	return ""
