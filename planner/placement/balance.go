@@ -30,8 +30,9 @@ func (m *model) balance() (report *BalanceReport, lists []int16) {
 		next := m.afterPlan()
 		next.followRules()
 		again := newBalancer(next)
-		// The last pass only follows the rules, so that the plan does not end with moves that they would change.
-		if !overBudget && pass < maxPasses {
+		// The last pass does not search. Otherwise the plan could end with moves that the rules would change again.
+		isLastPass := pass == maxPasses
+		if !overBudget && !isLastPass {
 			overBudget = again.run(budget)
 		}
 		if !next.copiesAtMost(budget) {
@@ -48,14 +49,14 @@ func (m *model) balance() (report *BalanceReport, lists []int16) {
 // unavailableBrokers returns the brokers that restart, and others with replicas that are down or
 // refilling. Balancing pauses while there are any. The other brokers do extra work, so it is a bad
 // time to copy. And all shares would change again when those brokers return.
-func (m *model) unavailableBrokers() (awaited []int16) {
+func (m *model) unavailableBrokers() (unavailable []int16) {
 	for b, n := range m.replicas {
 		hasUnavailableReplicas := n > 0 && (m.isDown(int16(b)) || m.Brokers[b].Refills)
 		if m.Brokers[b].Restarts || hasUnavailableReplicas {
-			awaited = append(awaited, int16(b))
+			unavailable = append(unavailable, int16(b))
 		}
 	}
-	return awaited
+	return unavailable
 }
 
 func (m *model) changesAnyList() bool {
@@ -64,11 +65,12 @@ func (m *model) changesAnyList() bool {
 
 // copiesAtMost reports whether the placement so far copies at most the given number of bytes.
 func (m *model) copiesAtMost(bytes int64) bool {
+	var copied int64
 	for i := range m.partitions {
 		p := &m.partitions[i]
-		bytes -= int64(p.copies()) * p.bytes()
+		copied += int64(p.copies()) * p.bytes()
 	}
-	return bytes >= 0
+	return copied <= bytes
 }
 
 // balanceCopies counts the copies of a partition beyond those that its rules need.
@@ -85,7 +87,7 @@ func (m *model) balanceBytes() (sum int64) {
 
 // afterPlan returns a model of the cluster as it is once the placement so far is applied. The new
 // model has the same partitions and slots. The changes of both models end up in one plan, so the
-// new model's disks still count the copies of this one as arriving.
+// new model's disks still count the copies of m as arriving.
 func (m *model) afterPlan() *model {
 	in := *m.Problem
 	in.Topics = slices.Clone(in.Topics)

@@ -31,7 +31,7 @@ type constraint struct {
 	load float64
 	// band is the range that the search tries to reach.
 	band band
-	// perShare is the factor that turns a load into a fraction of the share.
+	// perShare is 1 / share, which turns a load into a fraction of the share. setLimits rounds a tiny share up.
 	perShare float64
 	// multiplier scales the penalty for a load outside of the band.
 	multiplier float64
@@ -67,7 +67,7 @@ const negligibleRate = 100_000
 func (b *balancer) negligible(broker int16, m Measure) float64 {
 	switch {
 	case m.isCount():
-		// A count cannot equal a fractional share, so the share can be rounded up or down.
+		// Any difference below 1 is negligible: for a share of 7.3, both 7 and 8 are fine.
 		return 0.999
 	case m.isTraffic():
 		return negligibleRate
@@ -88,16 +88,16 @@ var (
 )
 
 // widen returns the widths to try next, after a search has failed to reach the bands. The argument excess
-// says by how much it failed in each measure. Traffic is the noisiest measure and needs its gap most, so
-// its bands widen only if traffic itself is outside of them.
+// says by how much it failed in each measure. Traffic is the noisiest measure, and most needs the gap between band
+// and limit. So the bands for traffic widen only if the search failed in traffic.
 func widen(widths, excess loads) loads {
 	for m := range Measure(measureCount) {
-		switch {
-		case m.isTraffic() && excess[m] == 0:
-			// Traffic is within its bands, so they keep their width.
-		case widths[m] < widerWidths[m]:
+		if m.isTraffic() && excess[m] == 0 {
+			continue
+		}
+		if widths[m] < widerWidths[m] {
 			widths[m] = widerWidths[m]
-		default:
+		} else {
 			widths[m] = widestWidths[m]
 		}
 	}
@@ -117,8 +117,9 @@ const (
 // the rules keep the broker far from its share. The center then moves just far enough for the band
 // to include the reachable load.
 func (b *balancer) center(c *constraint, m Measure) float64 {
-	slack := (narrowWidths[m] - reachMargin) * b.Balance.Tolerance * max(c.share, c.reachable)
-	return min(max(c.share, c.reachable-slack), c.reachable+slack)
+	// The center can be this far from the reachable load.
+	maxOffset := (narrowWidths[m] - reachMargin) * b.Balance.Tolerance * max(c.share, c.reachable)
+	return clamp(c.share, c.reachable-maxOffset, c.reachable+maxOffset)
 }
 
 // bandAround returns a range around a constraint's center. The argument part is its width on each side, as
@@ -156,20 +157,25 @@ func (b *balancer) setBands(widths loads) {
 	for broker := range b.constraints {
 		for m := range Measure(measureCount) {
 			c := &b.constraints[broker][m]
-			minWidth := b.negligible(int16(broker), m)
-			switch {
-			case m.isCount():
-				// The band of a count must include the share rounded both up and down.
-			case b.triggered[m] && widths[m] <= narrowWidths[m]:
-				// If replicas move for this measure anyway, the load should end within the tolerance, even
-				// if the tolerance is less than a negligible amount.
-				minWidth /= 10
-			default:
-				minWidth *= widths[m]
-			}
-			c.band = b.bandAround(c, m, widths[m], minWidth)
+			c.band = b.bandAround(c, m, widths[m], b.minBandWidth(int16(broker), m, widths[m]))
 		}
 	}
+}
+
+// minBandWidth returns how far a band extends on each side, even if the broker's share is tiny. The result is in
+// the unit of the measure. The argument width is the band's usual width, as a fraction of the tolerance.
+func (b *balancer) minBandWidth(broker int16, m Measure, width float64) float64 {
+	negligible := b.negligible(broker, m)
+	if m.isCount() {
+		return negligible // The band must include the share rounded both up and down.
+	}
+	isNarrow := width <= narrowWidths[m]
+	if isNarrow && b.triggered[m] {
+		// Replicas move for this measure anyway. So the load should end within the tolerance, even if the
+		// tolerance is less than a negligible amount.
+		return negligible / 10
+	}
+	return negligible * width
 }
 
 // excess returns, for each measure, the sum of the brokers' distances from their bands, multiplied

@@ -1,13 +1,11 @@
 package placement
 
-import (
-	"math"
-	"slices"
-)
+import "slices"
 
-// The search tries to reserve whole brokers for a hot partition (see capHeavyPartitions). But if the partition has 50
-// times a broker's share of traffic, that copies whole disks to cut those brokers' traffic by only 2 %. If the search
-// gains too little, this file lets those brokers keep their other traffic.
+// A hot partition exceeds a broker's share of traffic by itself. The search tries to move all other traffic off its
+// brokers (see capHeavyPartitions). That is not always worthwhile. If the partition has 50 times a broker's share,
+// the search would copy whole disks to cut those brokers' traffic by only 2 %. In such a case, this file lets the
+// brokers keep their other traffic.
 
 // searchAroundHotPartitions searches from the present placement, and returns a checkpoint of that start. If the brokers
 // of hot partitions gain too little, it widens their bands and searches again.
@@ -16,43 +14,45 @@ func (b *balancer) searchAroundHotPartitions() (start checkpoint) {
 	inBefore, outBefore := b.hotPeak(NetworkIn), b.hotPeak(NetworkOut)
 	b.search(start)
 
-	// Elections can lower a broker's outgoing traffic. Lowering incoming traffic needs copies, so its relative gain
-	// must also be at least the fraction of the cluster's data that is copied.
-	minGain := b.Balance.Tolerance / 2
+	// Elections can lower a broker's outgoing traffic, but lowering incoming traffic needs copies. If the search
+	// copies 20 % of the cluster's data, the incoming traffic must fall by at least 20 %.
 	copied := float64(b.spent) / max(1, b.totalLoad()[DiskUse])
-	var useless []Measure
-	inGoal, outGoal := inBefore*(1-max(minGain, copied)), outBefore*(1-minGain)
+	minOutGain := b.Balance.Tolerance / 2
+	minInGain := max(minOutGain, copied)
+	inGoal := inBefore * (1 - minInGain)
+	outGoal := outBefore * (1 - minOutGain)
+	var missedGoals []Measure
 	if inBefore > 0 && b.hotPeak(NetworkIn) > inGoal {
-		useless = append(useless, NetworkIn)
+		missedGoals = append(missedGoals, NetworkIn)
 	}
 	if outBefore > 0 && b.hotPeak(NetworkOut) > outGoal {
-		useless = append(useless, NetworkOut)
+		missedGoals = append(missedGoals, NetworkOut)
 	}
-	if len(useless) == 0 {
+	if len(missedGoals) == 0 {
 		return start
 	}
 	b.restore(start)
-	for _, m := range useless {
+	for _, m := range missedGoals {
 		b.tolerateHotPartitions(m)
 		b.triggered[m] = false
 	}
 	b.setLimits()
 	b.setBands(narrowWidths)
-	tolerant := b.save()
+	widenedStart := b.save()
 	if slices.Contains(b.triggered[:], true) {
-		b.search(tolerant)
+		b.search(widenedStart)
 	}
 	// Also compare with the original limits. The widened limits depend on the starting placement, so successive plans
 	// could otherwise alternate between two placements.
 	if !b.isCloserToLimits(start) {
-		b.restore(tolerant)
+		b.restore(widenedStart)
 	}
-	return tolerant
+	return widenedStart
 }
 
 // hotPeak returns the uncapped load of the busiest broker that has a hot partition, or 0 without hot partitions.
 func (b *balancer) hotPeak(m Measure) (peak float64) {
-	if math.IsInf(b.loadCap[m], 1) {
+	if !b.isCapped(m) {
 		return 0
 	}
 	for broker, hot := range b.hotLoads(m) {
@@ -65,15 +65,15 @@ func (b *balancer) hotPeak(m Measure) (peak float64) {
 	return peak
 }
 
-// tolerateHotPartitions lets each broker with a hot partition keep the traffic that it has, up to its share on top of
-// that partition. The remaining brokers can stay below their shares by the same total. No broker gets room for more
-// traffic, so a plan never undoes the relief that an earlier plan has brought.
+// tolerateHotPartitions lets each broker with a hot partition keep its other traffic, up to one share for each hot
+// partition. The remaining brokers then get less traffic, so their bands extend downward by the same total. A band
+// is raised no higher than its broker's present load. So a plan never moves back traffic that an earlier plan removed.
 //
 // The exception is a broker to which a second hot partition adds more than the tolerance. Separating the two partitions
 // is worth the copies.
 func (b *balancer) tolerateHotPartitions(m Measure) {
 	hotOn := b.hotLoads(m)
-	var slack, otherShares float64
+	var totalSurplus, otherShares float64
 	for _, broker := range b.usable {
 		c, hot := &b.constraints[broker][m], hotOn[broker]
 		if hot.count == 0 {
@@ -86,11 +86,11 @@ func (b *balancer) tolerateHotPartitions(m Measure) {
 		mostTolerated := float64(hot.count) * c.share
 		aboveBand, aboveShare := max(0, c.load-c.band.high), max(0, c.load-c.share)
 		c.slackAbove = min(aboveBand, mostTolerated)
-		slack += min(aboveShare, mostTolerated)
+		totalSurplus += min(aboveShare, mostTolerated)
 	}
 	for _, broker := range b.usable {
 		if c := &b.constraints[broker][m]; hotOn[broker].count == 0 {
-			c.slackBelow = slack * c.share / max(1, otherShares)
+			c.slackBelow = totalSurplus * c.share / max(1, otherShares)
 		}
 	}
 }

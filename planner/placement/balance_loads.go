@@ -49,7 +49,10 @@ func networkOut(read, write float64, replicas int) float64 { return read + write
 // LoadOn returns the load that the partition puts on a broker if it has the given replica list. The
 // unit is that of the measure. Unknown sizes and rates count as 0.
 func (p *Partition) LoadOn(broker int16, list []int16, m Measure) int64 {
-	if !has(list, broker) || (m.isOfLeader() && list[0] != broker) {
+	if !has(list, broker) {
+		return 0
+	}
+	if m.isOfLeader() && list[0] != broker {
 		return 0
 	}
 	return int64(p.loadWith(len(list))[m])
@@ -129,13 +132,17 @@ func (b *balancer) capHeavyPartitions() {
 		total := b.totalLoad()
 		lowered := false
 		for _, m := range b.Balance.Measures {
-			most := 0.0
+			if m.isCount() {
+				continue
+			}
+			newCap := 0.0
 			for _, broker := range b.usable {
 				share := b.constraints[broker][m].fraction * total[m]
-				most = max(most, share+filled*max(b.Balance.Tolerance*share, b.negligible(broker, m)))
+				tolerated := max(b.Balance.Tolerance*share, b.negligible(broker, m))
+				newCap = max(newCap, share+filled*tolerated)
 			}
-			if !m.isCount() && most < heaviest[m]*converged {
-				b.loadCap[m] = most
+			if newCap < heaviest[m]*converged {
+				b.loadCap[m] = newCap
 				lowered = true
 			}
 		}
@@ -145,6 +152,9 @@ func (b *balancer) capHeavyPartitions() {
 		heaviest = b.measureLoads()
 	}
 }
+
+// isCapped reports whether capHeavyPartitions has found a partition that is too heavy in a measure.
+func (b *balancer) isCapped(m Measure) bool { return !math.IsInf(b.loadCap[m], 1) }
 
 // cappedLoad returns the load of a partition as the search counts it.
 func (b *balancer) cappedLoad(p *partition) loads {
@@ -222,7 +232,7 @@ func (b *balancer) setReachableShares() {
 	}
 }
 
-// pools groups the partitions that the search can change by their rules.
+// pools returns one loadPool for each set of rules. It includes only the partitions that the search can change.
 func (b *balancer) pools() []loadPool {
 	type rules struct {
 		brokers *brokerSet
@@ -257,9 +267,9 @@ func (b *balancer) pools() []loadPool {
 
 // waterFillTree returns the tree of the sites, racks and brokers that can carry one measure of a
 // pool, with the bounds that the pool's rules set for each.
-func (b *balancer) waterFillTree(p loadPool, m Measure, brokers []waterFillBroker) waterFillNode {
-	t := p.sample.topic
-	load := p.load[m]
+func (b *balancer) waterFillTree(pool loadPool, m Measure, brokers []waterFillBroker) waterFillNode {
+	t := pool.sample.topic
+	load := pool.load[m]
 	nodeFor := func(bound Bound) waterFillNode {
 		if m.isOfLeader() {
 			// A rack or site that must hold a replica of each partition does not have to lead any.
@@ -267,9 +277,9 @@ func (b *balancer) waterFillTree(p loadPool, m Measure, brokers []waterFillBroke
 		}
 		return waterFillNode{least: load * float64(bound.Min), most: load * float64(bound.Max), perBroker: load}
 	}
-	nodes := lists.Map(p.sample.bounds, nodeFor)
+	nodes := lists.Map(pool.sample.bounds, nodeFor)
 	for _, broker := range t.Eligible {
-		ranksWorse := m.isOfLeader() && b.leaderRank(t, broker) > b.leaderRank(t, p.sample.leader)
+		ranksWorse := m.isOfLeader() && b.leaderRank(t, broker) > b.leaderRank(t, pool.sample.leader)
 		if brokers[broker].share > 0 && !ranksWorse {
 			nodes[b.rackOf[broker]].addBroker(&brokers[broker])
 		}
@@ -280,14 +290,15 @@ func (b *balancer) waterFillTree(p loadPool, m Measure, brokers []waterFillBroke
 			site.children = append(site.children, nodes[rack])
 		}
 	}
-	children := slices.DeleteFunc(nodes[b.rackCount:], waterFillNode.isEmpty)
+	sites := nodes[b.rackCount:]
+	children := slices.DeleteFunc(sites, waterFillNode.isEmpty)
 	if len(b.Sites) == 0 && len(children) > 0 {
 		// Without sites, one domain holds all racks. Skip that level of the tree.
 		children = children[0].children
 	}
 	total := load
 	if !m.isOfLeader() {
-		total *= float64(len(p.sample.brokers))
+		total *= float64(len(pool.sample.brokers))
 	}
 	return waterFillNode{least: total, most: total, children: children}
 }

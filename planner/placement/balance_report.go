@@ -108,12 +108,18 @@ func (b *balancer) largestDeviation(byBroker []loads, m Measure) Deviation {
 		difference := byBroker[broker][m] - share
 		allowed := max((1+roundingError)*b.Balance.Tolerance*share, b.negligible(broker, m))
 		d := Deviation{Broker: broker, Fraction: difference / share, Matters: math.Abs(difference) > allowed}
-		isLarger := d.Matters == largest.Matters && math.Abs(d.Fraction) > math.Abs(largest.Fraction)
-		if isLarger || (d.Matters && !largest.Matters) {
+		if d.isWorseThan(largest) {
 			largest = d
 		}
 	}
 	return largest
+}
+
+func (d Deviation) isWorseThan(other Deviation) bool {
+	if d.Matters != other.Matters {
+		return d.Matters
+	}
+	return math.Abs(d.Fraction) > math.Abs(other.Fraction)
 }
 
 // obstacle returns the main reason why a broker stays beyond the tolerance.
@@ -121,7 +127,7 @@ func (b *balancer) obstacle(m Measure, broker int16, overBudget bool) Obstacle {
 	c := &b.constraints[broker][m]
 	couldBeCloser := c.limit.distanceOutside(c.load) > 0
 	shiftedByRules := b.center(c, m) != c.share
-	isStuck := func(other int16) bool {
+	hasTooMuchImmovable := func(other int16) bool {
 		o := &b.constraints[other][m]
 		return o.immovable > o.share*(1+reachMargin*b.Balance.Tolerance)
 	}
@@ -129,16 +135,17 @@ func (b *balancer) obstacle(m Measure, broker int16, overBudget bool) Obstacle {
 		return b.lackedSpace[other] && b.constraints[other][m].load < b.constraints[other][m].share
 	}
 	isSite := func(domain int16) bool { return domain > b.domains.NoRack() }
+	lacksBudget := overBudget || b.Balance.MaxCopy == 0
 	switch {
-	case couldBeCloser && (overBudget || b.Balance.MaxCopy == 0):
+	case couldBeCloser && lacksBudget:
 		return CopyLimit
-	case !math.IsInf(b.loadCap[m], 1):
+	case b.isCapped(m):
 		return HeavyPartition
 	case shiftedByRules && slices.ContainsFunc(b.domainsWithoutShare(m), isSite):
 		return UnequalSites
 	case shiftedByRules && len(b.domainsWithoutShare(m)) > 0:
 		return UnequalRacks
-	case shiftedByRules && slices.ContainsFunc(b.usable, isStuck):
+	case shiftedByRules && slices.ContainsFunc(b.usable, hasTooMuchImmovable):
 		return ImmovableLoad
 	case shiftedByRules:
 		return TopicRules
@@ -174,7 +181,8 @@ func (b *balancer) domainsWithoutShare(m Measure) (domains []int16) {
 		shares[b.siteOf[broker]] += share
 	}
 	for domain, share := range shares {
-		if possible[domain].distanceOutside(share) > (reachMargin*b.Balance.Tolerance+roundingError)*share {
+		margin := (reachMargin*b.Balance.Tolerance + roundingError) * share
+		if possible[domain].distanceOutside(share) > margin {
 			domains = append(domains, int16(domain))
 		}
 	}

@@ -44,11 +44,11 @@ type balancer struct {
 	// underloaded lists, for each rack, the brokers that were below one of their bands at the start
 	// of the round.
 	underloaded [][]int16
-	// lowestSlopes has the lowest slope of any broker at the start of the round, or 0 if that is
-	// lower.
+	// lowestSlopes has the most negative slope of any broker at the start of the round, or 0 if no
+	// slope is negative.
 	lowestSlopes loads
-	// scratch is a buffer for stepFinder.
-	scratch []float64
+	// leaderDeltasBuffer is the memory for stepFinder.leaderDeltas.
+	leaderDeltasBuffer []float64
 	// prefetched is never used. Adding to it keeps the compiler from removing the reads in prefetch.
 	prefetched int
 }
@@ -148,7 +148,7 @@ func (p *partition) canBalance() bool {
 	return !lags && (p.Movable || p.ruleCopies > 0)
 }
 
-// run balances the load, and copies at most the bytes in the budget for that. It reports whether a larger
+// run balances the load. The budget is the most bytes that it can copy. It reports whether a larger
 // budget would achieve more.
 //
 // It first searches without a limit, and searches again within the budget only if that result
@@ -187,7 +187,9 @@ func (b *balancer) sortItems() {
 	wasChanged := slices.Clone(b.isChanged)
 	for i := range b.items {
 		it := &b.items[i]
-		b.isChanged[i], it.index = wasChanged[it.index], int32(i)
+		indexBeforeSort := it.index
+		b.isChanged[i] = wasChanged[indexBeforeSort]
+		it.index = int32(i)
 	}
 }
 
@@ -220,11 +222,12 @@ func (b *balancer) takeFreeSteps() {
 // byte.
 func (b *balancer) search(start checkpoint) {
 	defer b.setBands(narrowWidths)
-	for widths := narrowWidths; ; {
+	widths := narrowWidths
+	for {
 		b.setBands(widths)
 		reachedBands := b.descend(initialMultiplier, maxMultiplier)
 		if !reachedBands {
-			reachedBands = b.restart(start)
+			reachedBands = b.retryShuffled(start)
 		}
 		if reachedBands {
 			b.undoMarginalSteps()
@@ -232,7 +235,8 @@ func (b *balancer) search(start checkpoint) {
 			return
 		}
 		wider := widen(widths, b.excess())
-		outOfReach := wider == widths || b.isBeyondLimits(b.Balance.Tolerance)
+		cannotWiden := wider == widths
+		outOfReach := cannotWiden || b.isBeyondLimits(b.Balance.Tolerance)
 		b.restore(start)
 		if outOfReach {
 			break
@@ -243,16 +247,16 @@ func (b *balancer) search(start checkpoint) {
 	b.descend(initialMultiplier, compromiseMultiplier)
 }
 
-// restart searches again from the given checkpoint several times, with the items in other orders. It reports whether
-// one of the searches reaches the bands. It runs only if there are few partitions: a search then often ends in a local
-// optimum, and another try is cheap.
-func (b *balancer) restart(start checkpoint) bool {
+// retryShuffled searches again from the given checkpoint several times, with the items in other orders. It reports
+// whether one of the searches reaches the bands. It runs only if there are few partitions: a search then often ends
+// in a local optimum, and another try is cheap.
+func (b *balancer) retryShuffled(start checkpoint) bool {
 	const tries = 12
 	const fewItems = 100
 	if len(b.items) > fewItems {
 		return false
 	}
-	first := b.save()
+	firstResult := b.save()
 	b.shuffled = true
 	defer func() { b.shuffled = false }()
 	for range tries {
@@ -261,7 +265,7 @@ func (b *balancer) restart(start checkpoint) bool {
 			return true
 		}
 	}
-	b.restore(first)
+	b.restore(firstResult)
 	return false
 }
 
@@ -280,7 +284,7 @@ func (b *balancer) isWorthwhile(start checkpoint) bool {
 		if !b.triggered[m] || !b.justifiesCopies(start, m) {
 			continue
 		}
-		// A gain in this measure counts only as far as other measures do not pay for it.
+		// If the other measures got worse, their loss is subtracted from the gain in this measure.
 		gain := min(totalGain, start.excess[m]-excess[m])
 		removesAThird := gain > 0 && gain >= start.excess[m]/3
 		if removesAThird {
@@ -296,14 +300,18 @@ func (b *balancer) isWorthwhile(start checkpoint) bool {
 	return false
 }
 
-// justifiesCopies reports whether some broker has gained enough in a measure for the copies since a checkpoint. Gains
-// of a point or two can add up over many brokers, but help none of them. The gain must also be at least the fraction of
-// the cluster's data that is copied.
+// justifiesCopies reports whether at least one broker has gained enough in a measure to justify the copies since a
+// checkpoint. It does not add up the brokers' gains, since 1 % on each of many brokers helps none of them.
 func (b *balancer) justifiesCopies(start checkpoint, m Measure) bool {
 	// noticeable is a fraction of the tolerance.
 	const noticeable = 0.25
-	copied := float64(b.spent-start.spent) / max(1, b.totalLoad()[DiskUse])
-	return copied <= 0 || b.largestGain(start, m) >= max(noticeable*b.Balance.Tolerance, copied)
+	copiedFraction := float64(b.spent-start.spent) / max(1, b.totalLoad()[DiskUse])
+	if copiedFraction <= 0 {
+		return true
+	}
+	// Copying 20 % of the cluster's data needs a gain of 20 % of a broker's share.
+	neededGain := max(noticeable*b.Balance.Tolerance, copiedFraction)
+	return b.largestGain(start, m) >= neededGain
 }
 
 // largestGain returns the most by which a broker has come closer to its band since a checkpoint, as a fraction of its
@@ -311,7 +319,8 @@ func (b *balancer) justifiesCopies(start checkpoint, m Measure) bool {
 func (b *balancer) largestGain(start checkpoint, m Measure) (largest float64) {
 	for _, broker := range b.usable {
 		c := &b.constraints[broker][m]
-		largest = max(largest, c.distance(start.constraints[broker][m].load)-c.distance(c.load))
+		loadBefore := start.constraints[broker][m].load
+		largest = max(largest, c.distance(loadBefore)-c.distance(c.load))
 	}
 	return largest
 }
@@ -380,7 +389,8 @@ func (b *balancer) restore(c checkpoint) {
 func (b *balancer) markBalanced(c checkpoint) {
 	for i := range b.items {
 		it := &b.items[i]
-		moved := slices.ContainsFunc(c.brokers(it.partition), func(broker int16) bool { return !has(it.brokers, broker) })
+		gaveUpReplica := func(broker int16) bool { return !has(it.brokers, broker) }
+		moved := slices.ContainsFunc(c.brokers(it.partition), gaveUpReplica)
 		it.balanced = moved || it.leader != c.leaders[i]
 	}
 }

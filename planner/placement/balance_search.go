@@ -1,9 +1,6 @@
 package placement
 
-import (
-	"math"
-	"slices"
-)
+import "slices"
 
 // This file has the search of the second stage, which is a penalty method. A load outside of its
 // band violates a constraint. Its penalty is about the square of the distance, times the
@@ -58,13 +55,17 @@ func (c *constraint) slope() float64 {
 	if d == 0 {
 		return 0
 	}
-	return math.Copysign(c.multiplier*(2*d+linearPenalty)*c.perShare, c.load-c.band.low)
+	steepness := c.multiplier * (2*d + linearPenalty) * c.perShare
+	if c.load < c.band.low {
+		return -steepness // Below the band, more load lowers the penalty.
+	}
+	return steepness
 }
 
 // descend resets the multipliers to firstMultiplier, and searches while it raises them up to the ceiling.
 // It reports whether all loads end within their bands.
 func (b *balancer) descend(firstMultiplier, ceiling float64) bool {
-	b.updateMultipliers(func(_ int16, m Measure, _ *constraint) float64 {
+	b.updateMultipliers(func(m Measure, _ *constraint) float64 {
 		return min(firstMultiplier, ceiling*importance[m])
 	})
 	return b.takeSteps(ceiling)
@@ -83,7 +84,8 @@ func (b *balancer) takeSteps(ceiling float64) (withinBands bool) {
 		before := b.excess().sum()
 		stalled := func() bool { return b.excess().sum() >= before*(1-minProgress) }
 		b.stepAll()
-		if stalled() && (!rising || round%swapEvery == 0) {
+		isSwapRound := !rising || round%swapEvery == 0
+		if isSwapRound && stalled() {
 			b.swapAll()
 		}
 		if b.isWithinBands() {
@@ -91,7 +93,8 @@ func (b *balancer) takeSteps(ceiling float64) (withinBands bool) {
 		}
 		wasRising := rising
 		rising = b.raiseMultipliers(ceiling)
-		if !wasRising && !rising && stalled() {
+		staysAtCeiling := !wasRising && !rising
+		if staysAtCeiling && stalled() {
 			break
 		}
 	}
@@ -101,14 +104,17 @@ func (b *balancer) takeSteps(ceiling float64) (withinBands bool) {
 // stepAll takes the best step of each item that this round visits. The heaviest items come first,
 // unless b.shuffled is set.
 func (b *balancer) stepAll() {
+	const prefetchBatch = 64
 	b.round++
 	b.findUnderloaded()
-	for batch := range slices.Chunk(b.itemsToVisit(), 64) {
+	for batch := range slices.Chunk(b.itemsToVisit(), prefetchBatch) {
 		b.prefetch(batch)
 		for _, it := range batch {
 			// An unchanged item has no free step, and canGain can rule out its other steps.
-			if !b.isChanged[it.index] && (b.onlyFreeSteps || !b.canGain(it)) {
-				continue
+			if !b.isChanged[it.index] {
+				if b.onlyFreeSteps || !b.canGain(it) {
+					continue
+				}
 			}
 			if s, ok := b.bestStep(it); ok {
 				it.balancedFor = b.measureServed(s)
@@ -127,6 +133,7 @@ func (b *balancer) prefetch(items []*item) {
 	}
 	for _, it := range items {
 		if b.isChanged[it.index] && len(it.oldBrokers) > 0 {
+			// The sum has no meaning. Only reading these fields matters.
 			b.prefetched += int(it.oldBrokers[0]+it.leader+it.RF) + len(it.Lost) + int(it.Size) + len(it.topic.groups)
 		}
 	}
@@ -161,11 +168,12 @@ func (b *balancer) isVisited(i int) bool {
 	if i < perRound {
 		return true
 	}
-	turn, every := uint32(i)+uint32(b.round), uint32(len(b.items)/perRound)
+	period := uint32(len(b.items) / perRound)
 	if b.isChanged[i] {
-		every = min(every, changedEvery)
+		period = min(period, changedEvery)
 	}
-	return turn%every == 0
+	// Each item is visited once per period. Adding i makes the items take turns.
+	return (uint32(b.round)+uint32(i))%period == 0
 }
 
 // findUnderloaded sets slopes, underloaded and lowestSlopes for a round.
@@ -187,20 +195,21 @@ func (b *balancer) findUnderloaded() {
 // raiseMultipliers raises the multiplier of each violated constraint. It reports whether any rose.
 func (b *balancer) raiseMultipliers(ceiling float64) (rose bool) {
 	highest := 0.0
-	b.updateMultipliers(func(broker int16, m Measure, c *constraint) float64 {
-		multiplier := c.multiplier
-		limit := ceiling * importance[m]
-		if m == DiskUse && b.disks[broker].pressureAtEnd(0) > plentyOfSpace {
-			limit *= fullDiskPriority
+	for _, broker := range b.usable {
+		for _, m := range b.Balance.Measures {
+			c := &b.constraints[broker][m]
+			limit := ceiling * importance[m]
+			if m == DiskUse && b.disks[broker].pressureAtEnd(0) > plentyOfSpace {
+				limit *= fullDiskPriority
+			}
+			if c.distance(c.load) > 0 && c.multiplier < limit {
+				c.multiplier = min(c.multiplier*multiplierGrowth, limit)
+				rose = true
+			}
+			highest = max(highest, c.multiplier)
 		}
-		if c.distance(c.load) > 0 && multiplier < limit {
-			multiplier = min(multiplier*multiplierGrowth, limit)
-			rose = true
-		}
-		highest = max(highest, multiplier)
-		return multiplier
-	})
-	b.updateMultipliers(func(_ int16, _ Measure, c *constraint) float64 {
+	}
+	b.updateMultipliers(func(_ Measure, c *constraint) float64 {
 		return max(c.multiplier, highest*minMultiplierRatio)
 	})
 	return rose
@@ -208,11 +217,11 @@ func (b *balancer) raiseMultipliers(ceiling float64) (rose bool) {
 
 // updateMultipliers sets the multiplier of each balanced measure on each usable broker to the
 // result of a function.
-func (b *balancer) updateMultipliers(multiplier func(broker int16, m Measure, c *constraint) float64) {
+func (b *balancer) updateMultipliers(multiplier func(m Measure, c *constraint) float64) {
 	for _, broker := range b.usable {
 		for _, m := range b.Balance.Measures {
 			c := &b.constraints[broker][m]
-			c.multiplier = multiplier(broker, m, c)
+			c.multiplier = multiplier(m, c)
 		}
 	}
 }
@@ -224,7 +233,7 @@ func (b *balancer) undoMarginalSteps() {
 	const multiplierCut = 30
 	first := b.save()
 	firstCost := b.totalCost()
-	b.updateMultipliers(func(_ int16, _ Measure, c *constraint) float64 { return c.multiplier / multiplierCut })
+	b.updateMultipliers(func(_ Measure, c *constraint) float64 { return c.multiplier / multiplierCut })
 	reachedBands := b.takeSteps(maxMultiplier)
 	if !reachedBands || b.totalCost() >= firstCost {
 		b.restore(first)
@@ -241,7 +250,8 @@ func (b *balancer) centerTraffic(widths loads) {
 	const gentleMultiplier = 3
 	// A partition is heavy if it has this fraction of an average broker's load.
 	const heavy = 0.1
-	if b.noise() == 0 || len(b.items) == 0 || b.items[0].relativeLoad < heavy {
+	hasHeavyItem := len(b.items) > 0 && b.items[0].relativeLoad >= heavy // The heaviest item comes first.
+	if b.noise() == 0 || !hasHeavyItem {
 		return
 	}
 	start := b.save()
@@ -252,7 +262,7 @@ func (b *balancer) centerTraffic(widths loads) {
 	// Leader changes alone can reach this narrower band.
 	centered[NetworkOut] = centeredWidth
 	b.setBands(centered)
-	b.updateMultipliers(func(_ int16, m Measure, _ *constraint) float64 {
+	b.updateMultipliers(func(m Measure, _ *constraint) float64 {
 		if m == NetworkOut {
 			return gentleMultiplier
 		}

@@ -7,7 +7,7 @@ import (
 
 // This file finds the best step for one partition, checks whether the step is allowed, and carries
 // it out. balance_search.go calls it for each partition in each round, and explains costs and
-// penalties.
+// penalties. A delta is a change of cost plus penalties, so a negative delta is a gain.
 
 // step changes one partition: it moves a replica, changes the preferred leader, or both.
 type step struct {
@@ -40,8 +40,9 @@ func (s step) addedCopies() (n int) {
 
 // addedBytes returns how the step changes the bytes that count against the budget.
 func (s step) addedBytes() int64 {
-	after := max(0, s.copies()+s.addedCopies()-int(s.ruleCopies))
-	return int64(after-s.balanceCopies()) * s.bytes()
+	copiesAfter := s.copies() + s.addedCopies()
+	balanceCopiesAfter := max(0, copiesAfter-int(s.ruleCopies))
+	return int64(balanceCopiesAfter-s.balanceCopies()) * s.bytes()
 }
 
 // cost returns what the step adds to the cost of the plan.
@@ -105,23 +106,23 @@ func (l *loads) leaderPenaltyBound(load *loads) float64 {
 // reading their partition, which would be a cache miss.
 func (b *balancer) canGain(it *item) bool {
 	load := &it.load
-	// handover is the cost of an election, minus what the present leader's broker gains from it. arrival is the
-	// least that a copy can cost on any broker, which can also take over as the leader.
+	// handover is the cost of an election, minus what the present leader's broker gains by no longer leading.
 	handover := it.electionCost - b.slopes[it.oldLeader].leaderPenaltyBound(load)
+	// The target of a copy also becomes the leader only if that is a gain.
 	leaderArrival := min(0, handover+b.lowestSlopes.leaderPenaltyBound(load))
-	arrival := it.copyCost + b.lowestSlopes.replicaPenaltyBound(load) + leaderArrival
+	cheapestCopy := it.copyCost + b.lowestSlopes.replicaPenaltyBound(load) + leaderArrival
 	for _, broker := range it.brokers {
 		slopes := &b.slopes[broker]
-		// This broker could gain by giving its replica away, or by becoming the leader.
-		if arrival < slopes.replicaPenaltyBound(load) || handover+slopes.leaderPenaltyBound(load) < 0 {
+		gainsByGivingAway := slopes.replicaPenaltyBound(load) > cheapestCopy
+		gainsByLeading := handover+slopes.leaderPenaltyBound(load) < 0
+		if gainsByGivingAway || gainsByLeading {
 			return true
 		}
 	}
 	return false
 }
 
-// stepFinder looks for the best step of one item. The delta of a step is its cost plus the change
-// of penalties, so a negative delta is a gain. Replicas and leaderships affect different measures,
+// stepFinder looks for the best step of one item. Replicas and leaderships affect different measures,
 // so the delta of a step that moves both is the sum of their deltas.
 type stepFinder struct {
 	*balancer
@@ -137,8 +138,8 @@ type stepFinder struct {
 // bestStep returns the step of an item that gains most, if any gains.
 func (b *balancer) bestStep(it *item) (step, bool) {
 	f := stepFinder{balancer: b, it: it, bestDelta: -roundingError, handoverDelta: b.leaderDelta(it, it.leader, loses)}
-	f.leaderDeltas = slices.Grow(b.scratch[:0], len(it.brokers))[:len(it.brokers)]
-	b.scratch = f.leaderDeltas
+	f.leaderDeltas = slices.Grow(b.leaderDeltasBuffer[:0], len(it.brokers))[:len(it.brokers)]
+	b.leaderDeltasBuffer = f.leaderDeltas
 	for i, broker := range it.brokers {
 		f.leaderDeltas[i] = 0
 		if broker != it.leader {
@@ -177,7 +178,8 @@ func (f *stepFinder) considerMovesFrom(from int16) {
 	}
 	// If relieving the source does not pay for the copy by itself, only an underloaded target can
 	// make the move a gain.
-	gainsAnywhere := copyDelta+f.lowestArrivalDelta(&loads{}) < f.bestDelta
+	var slopesWithinBands loads // They are all 0.
+	gainsAnywhere := copyDelta+f.lowestArrivalDelta(&slopesWithinBands) < f.bestDelta
 	for i := range it.topic.groups {
 		g := &it.topic.groups[i]
 		if !f.boundsAllow(it.partition, from, g.rack) {
@@ -208,16 +210,16 @@ func (f *stepFinder) considerTargets(from int16, brokers []int16, copyDelta floa
 	// A partition is light if it has less than this fraction of an average broker's load.
 	const light = 0.005
 	const fewBrokers = 4
-	n := len(brokers)
-	if n == 0 {
+	triesLeft := len(brokers)
+	if triesLeft == 0 {
 		return
 	}
 	if f.it.relativeLoad < light && len(f.items) > manyItems {
-		n = min(n, fewBrokers)
+		triesLeft = min(triesLeft, fewBrokers)
 	}
 	for _, piece := range rotated(brokers, f.it.firstSlot+f.round) {
-		piece = piece[:min(n, len(piece))]
-		n -= len(piece)
+		piece = piece[:min(triesLeft, len(piece))]
+		triesLeft -= len(piece)
 		for _, to := range piece {
 			if copyDelta+f.lowestArrivalDelta(&f.slopes[to]) < f.bestDelta {
 				f.considerMove(from, to, copyDelta)
@@ -302,11 +304,13 @@ func (b *balancer) takeStep(s step) {
 	b.isChanged[s.index] = !s.keepsList()
 }
 
-// isAllowed reports whether the partition's rules, the budget and the disks allow a step.
+// isAllowed reports whether the partition's rules, the budget and the disks allow a step. If only the target's
+// disk prevents the step, isAllowed also records that in lackedSpace.
 func (b *balancer) isAllowed(s step) bool {
 	if b.onlyFreeSteps || !s.Movable {
 		addsElection := s.movesLeader() && s.leader == s.oldLeader
-		if addsElection || s.wasOn(s.from) {
+		movesOldReplica := s.wasOn(s.from)
+		if addsElection || movesOldReplica {
 			return false
 		}
 	}
@@ -316,10 +320,10 @@ func (b *balancer) isAllowed(s step) bool {
 	if !s.movesReplica() {
 		return true
 	}
-	keepsLaggingReplica := has(s.OutOfISR, s.to)
+	returnsToLaggingReplica := has(s.OutOfISR, s.to)
 	// A replica on a broker that is not eligible is there by exemption (see isExempt), and must stay.
 	mustStay := !s.allows(s.from)
-	if keepsLaggingReplica || mustStay {
+	if returnsToLaggingReplica || mustStay {
 		return false
 	}
 	if !b.canMove(s.partition, s.from, s.to) || !b.isAffordable(s) {
@@ -371,8 +375,8 @@ type topicCounts struct {
 	leaders  []int32
 	// ledBefore counts the preferred leaders before the plan.
 	ledBefore []int32
-	// perWeight is the number of replicas per unit of weight if the topic is spread evenly.
-	perWeight float64
+	// replicasPerWeight is the number of replicas per unit of weight if the topic is spread evenly.
+	replicasPerWeight float64
 	// leadersPerWeight is the same for leaders, among the brokers that the topic prefers for them.
 	leadersPerWeight float64
 }
@@ -380,23 +384,23 @@ type topicCounts struct {
 // countsOf returns the counts of a topic. takeStep keeps them up to date.
 func (b *balancer) countsOf(t *topic) *topicCounts {
 	if b.counts[t.index] == nil {
-		s := &topicCounts{replicas: make([]int32, len(b.Brokers)), leaders: make([]int32, len(b.Brokers))}
-		t.countReplicas(s.replicas)
-		t.countLeaders(s.leaders)
-		s.ledBefore = make([]int32, len(b.Brokers))
+		counts := &topicCounts{replicas: make([]int32, len(b.Brokers)), leaders: make([]int32, len(b.Brokers))}
+		t.countReplicas(counts.replicas)
+		t.countLeaders(counts.leaders)
+		counts.ledBefore = make([]int32, len(b.Brokers))
 		for i := range t.Partitions {
 			if p := &t.Partitions[i]; !p.isNew() {
-				s.ledBefore[p.Replicas[0]]++
+				counts.ledBefore[p.Replicas[0]]++
 			}
 		}
 		var replicas, weight float64
 		for _, broker := range t.Eligible {
-			replicas += float64(s.replicas[broker])
+			replicas += float64(counts.replicas[broker])
 			weight += b.weight(broker)
 		}
-		s.perWeight = replicas / max(1, weight)
-		s.leadersPerWeight = float64(len(t.partitions)) / max(1, b.leadingWeight(t))
-		b.counts[t.index] = s
+		counts.replicasPerWeight = replicas / max(1, weight)
+		counts.leadersPerWeight = float64(len(t.partitions)) / max(1, b.leadingWeight(t))
+		b.counts[t.index] = counts
 	}
 	return b.counts[t.index]
 }
@@ -431,9 +435,14 @@ func (b *balancer) keepsReplicasSpread(s step) bool {
 	if s.topic.EvenReplicas || s.isNew() {
 		return false
 	}
-	byWeight := counts.perWeight * b.weight(s.to)
-	byCapacity := b.constraints[s.to][DiskUse].fraction * float64(len(s.topic.partitions)*len(s.brokers))
-	return s.wasOn(s.to) || float64(counts.replicas[s.to]) <= b.maxConcentration*max(byWeight, byCapacity)
+	if s.wasOn(s.to) {
+		return true
+	}
+	topicReplicas := float64(len(s.topic.partitions) * len(s.brokers))
+	shareByWeight := counts.replicasPerWeight * b.weight(s.to)
+	shareByCapacity := b.constraints[s.to][DiskUse].fraction * topicReplicas
+	limit := b.maxConcentration * max(shareByWeight, shareByCapacity)
+	return float64(counts.replicas[s.to]) <= limit
 }
 
 // concentrationLimit returns the factor by which a broker can exceed its share of a topic's
@@ -442,16 +451,17 @@ func (b *balancer) keepsReplicasSpread(s step) bool {
 // traffic and little data.
 func (b *balancer) concentrationLimit() float64 {
 	const usual = 1.5
-	var perWeight []float64
+	var diskPerWeight []float64
 	for _, broker := range b.usable {
 		if fraction := b.constraints[broker][DiskUse].fraction; fraction > 0 {
-			perWeight = append(perWeight, fraction/b.weight(broker))
+			diskPerWeight = append(diskPerWeight, fraction/b.weight(broker))
 		}
 	}
-	if len(perWeight) == 0 || !slices.Contains(b.Balance.Measures, NetworkIn) {
+	if len(diskPerWeight) == 0 || !slices.Contains(b.Balance.Measures, NetworkIn) {
 		return usual
 	}
-	return usual * min(2, slices.Max(perWeight)/slices.Min(perWeight))
+	largestToSmallest := slices.Max(diskPerWeight) / slices.Min(diskPerWeight)
+	return usual * min(2, largestToSmallest)
 }
 
 // keepsLeadersSpread is like keepsReplicasSpread for preferred leaders. A broker can always lead as many
@@ -484,5 +494,6 @@ func (b *balancer) spreadDelta(it *item, broker int16, sign float64) float64 {
 	distance := float64(counts.leaders[broker]) - share
 	// Half the square of the distance changes by ((distance+sign)² - distance²) / 2.
 	change := sign*distance + 0.5
-	return spreadCost * it.electionCost * change / max(1, share*spreadUnit)
+	leadersPerUnit := max(1, share*spreadUnit)
+	return spreadCost * it.electionCost * change / leadersPerUnit
 }

@@ -76,9 +76,10 @@ func (b *balancer) swappableItems() [][]*item {
 		}
 		draw := uint32(hash(uint64(i)<<16 + uint64(b.round)))
 		for _, broker := range it.brokers {
+			isAmongHeaviest := len(out[broker]) < heavySwapItems // The heaviest items come first.
+			// Each of the broker's other items is drawn with a chance of sampledSwapItems / others.
 			others := uint32(max(1, b.replicas[broker]-heavySwapItems))
-			// The heaviest items come first. About sampledSwapItems of the others are drawn.
-			if len(out[broker]) < heavySwapItems || draw%others < sampledSwapItems {
+			if isAmongHeaviest || draw%others < sampledSwapItems {
 				out[broker] = append(out[broker], it)
 			}
 		}
@@ -90,7 +91,8 @@ func (b *balancer) swappableItems() [][]*item {
 // none. The second argument has the items that each broker offers.
 func (b *balancer) bestSwap(broker int16, items [][]*item) swap {
 	best := swap{partner: none, delta: -roundingError}
-	pieces := rotated(b.usable, b.round<<16+int32(broker))
+	seed := b.round<<16 + int32(broker)
+	pieces := rotated(b.usable, seed)
 	partners := 0
 	for _, partner := range slices.Concat(pieces[:]...) {
 		if partner == broker || partners == maxPartners {
@@ -126,6 +128,9 @@ func (b *balancer) bestSwap(broker int16, items [][]*item) swap {
 // can move.
 func (b *balancer) halfSwaps(items []*item, from, to int16) (out []halfSwap) {
 	for _, it := range items {
+		if !has(it.brokers, from) {
+			continue // An earlier swap of this round has moved the replica.
+		}
 		s := step{item: it, from: from, to: to, newLeader: it.leader}
 		if it.leader == from {
 			s.newLeader = to
@@ -134,19 +139,19 @@ func (b *balancer) halfSwaps(items []*item, from, to int16) (out []halfSwap) {
 			s = it.leaderStep(s.newLeader)
 		}
 		changesSomething := s.movesReplica() || s.movesLeader()
-		if !has(it.brokers, from) || !changesSomething || !b.isAllowed(s) {
+		if !changesSomething || !b.isAllowed(s) {
 			continue
 		}
-		o := halfSwap{step: s, delta: s.cost()}
+		half := halfSwap{step: s, delta: s.cost()}
 		if s.movesLeader() {
-			o.spreadDelta = b.spreadDelta(it, from, loses) + b.spreadDelta(it, to, gets)
+			half.spreadDelta = b.spreadDelta(it, from, loses) + b.spreadDelta(it, to, gets)
 		}
 		for m := range Measure(measureCount) {
 			if source, target := s.endpoints(m); source != target {
-				o.moved[m] = it.load[m]
+				half.moved[m] = it.load[m]
 			}
 		}
-		out = append(out, o)
+		out = append(out, half)
 	}
 	return out
 }

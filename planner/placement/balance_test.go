@@ -632,7 +632,7 @@ func randomSearch(random *rand.Rand) *balancer {
 	b := newBalancer(m)
 	b.budget = math.MaxInt64
 	b.setBands(narrowWidths)
-	b.updateMultipliers(func(int16, Measure, *constraint) float64 { return math.Exp(6*random.Float64() - 4) })
+	b.updateMultipliers(func(Measure, *constraint) float64 { return math.Exp(6*random.Float64() - 4) })
 	b.findUnderloaded()
 	return b
 }

@@ -73,7 +73,8 @@ func (n *waterFillNode) distribute(amount float64) (change float64) {
 // brokerIntake returns how much of the pool's load brings a broker up to a level.
 func (n *waterFillNode) brokerIntake(i int, level float64) float64 {
 	otherLoad := n.brokers[i].load - n.added[i]
-	return min(max(0, level*n.brokers[i].share-otherLoad), n.perBroker)
+	missing := level*n.brokers[i].share - otherLoad
+	return clamp(missing, 0, n.perBroker)
 }
 
 // intake returns how much of the pool's load brings all brokers of the node up to a level, as far as
@@ -90,14 +91,15 @@ func (n *waterFillNode) intake(level float64) (sum float64) {
 
 // boundedIntake is like intake, but limits the result to the node's own bounds.
 func (n *waterFillNode) boundedIntake(level float64) float64 {
-	return min(max(n.intake(level), n.least), n.most)
+	return clamp(n.intake(level), n.least, n.most)
 }
 
 // findLevel returns the level at which the function intake reaches the given amount. It uses bisection, so
 // that function must never fall as the level rises.
 func findLevel(amount float64, intake func(level float64) float64) float64 {
 	const steps = 40
-	low, high := 0.0, float64(1<<16)
+	const highestLevel = 1 << 16
+	low, high := 0.0, float64(highestLevel)
 	for range steps {
 		middle := (low + high) / 2
 		if intake(middle) < amount {

@@ -44,15 +44,16 @@ func (m *model) marginalSkew(b int16, count int32) int64 {
 // the plan's scope, would change all shares and so cause moves.
 type topicTotals struct{ units, weight int64 }
 
-// marginalTopicSkew is like marginalSkew, for the replicas or leaders of one topic. It differs for
-// the unit that rounds a broker's fractional share up: that unit costs the same on every broker.
-// Otherwise the broker with the highest weight would get every small topic.
+// marginalTopicSkew is like marginalSkew, for the replicas or leaders of one topic. There is one difference.
+// If a broker's share is 2.4 replicas, its third replica rounds the share up. Such a replica or leader costs the same
+// on every broker. Otherwise the broker with the highest weight would get every small topic.
 func (m *model) marginalTopicSkew(totals topicTotals, b int16, count int32) int64 {
 	if totals.weight > 0 {
-		// share and held are both multiplied by totals.weight, which keeps them whole numbers.
+		// These three numbers are multiplied by totals.weight, which keeps them whole.
 		share := totals.units * max(1, m.Brokers[b].Weight)
-		held := int64(count) * totals.weight
-		roundsShareUp := held < share && share < held+totals.weight
+		before := int64(count) * totals.weight
+		after := before + totals.weight
+		roundsShareUp := before < share && share < after
 		if roundsShareUp {
 			// This is the slope of count² / weight at the exact share, which is the same for all brokers.
 			return 2 * totals.units * fixedPoint / totals.weight
@@ -66,10 +67,10 @@ func (m *model) skewChange(totals topicTotals, counts []int32, from, to int16) i
 	return m.marginalTopicSkew(totals, to, counts[to]) - m.marginalTopicSkew(totals, from, counts[from]-1)
 }
 
-// marginalCost returns the cost of one more replica or leader on broker b. ofTopic is how many of
-// them the broker has of this topic, and the argument total is how many it has of all topics.
-func (m *model) marginalCost(totals topicTotals, b int16, ofTopic, total int32) cost {
-	return cost{topicSkew: m.marginalTopicSkew(totals, b, ofTopic), clusterSkew: m.marginalSkew(b, total)}
+// marginalCost returns the cost of one more replica or leader on broker b. The last two arguments are how many
+// the broker has so far.
+func (m *model) marginalCost(totals topicTotals, b int16, ofTopic, ofAllTopics int32) cost {
+	return cost{topicSkew: m.marginalTopicSkew(totals, b, ofTopic), clusterSkew: m.marginalSkew(b, ofAllTopics)}
 }
 
 // moveCost returns the cost of moving a partition's replica away from broker b. The move is free if

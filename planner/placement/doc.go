@@ -21,15 +21,15 @@
 //  2. fill.go gives the missing replica to an allowed broker that has enough space and the fewest
 //     replicas of the topic, say 4. This greedy choice can take the only good broker of a later
 //     partition.
-//  3. spread.go corrects that with a min-cost flow (flow.go, cost.go). It sends copies elsewhere
-//     until the topic is as even as it can be. With EvenReplicas it also moves replicas that
+//  3. spread.go corrects that with a min-cost flow (flow.go, cost.go). The flow sends copies elsewhere
+//     until the topic is as even as it can be. With EvenReplicas, the flow also moves replicas that
 //     could stay, the smallest first.
 //  4. level.go makes the choices that are still free: who receives a copy, and which replica is dropped
 //     if several could be. An even topic comes first, and then even bytes and traffic.
 //     level_disks.go then takes copies away from a disk that would end much fuller than the others.
 //  5. leaders.go keeps the preferred leader if it can. Here it cannot, so another min-cost flow
 //     chooses among 2, 3 and 4, for an even number of leaders. level.go breaks ties by traffic.
-//  6. promotion.go gives a broker whose demotion ends its share of the leaders.
+//  6. promotion.go gives leaders back to a broker that is no longer demoted.
 //
 // lower_bound.go computes a lower bound for the copies, independently of these steps.
 //

@@ -35,7 +35,7 @@ func NewDomains(racks int, sites [][]int16) *Domains {
 	for rack := range int16(racks + 1) {
 		i := slices.IndexFunc(sites, func(inSite []int16) bool { return has(inSite, rack) })
 		if i < 0 {
-			i = len(sites)
+			i = len(sites) // The extra site has the racks that are in no site.
 		}
 		d.siteOf[rack] = d.sites[i].domain
 		d.sites[i].racks = append(d.sites[i].racks, rack)
@@ -73,8 +73,8 @@ func (b Bound) Including(replicas int16) Bound {
 }
 
 // Split divides a domain's bound evenly among a number of parts, such as the racks of a site, and
-// returns the bound of each part. If Min and Max differ by at most one, so do those of the result.
-// So the racks of a site are even, whichever allowed number of replicas the site has.
+// returns the bound of each part. For example, a site with 4 or 5 replicas in three racks has 1 or 2
+// in each rack.
 func (b Bound) Split(parts int) Bound {
 	least, _ := state.EvenSpread(int(b.Min), parts)
 	_, most := state.EvenSpread(int(b.Max), parts)
@@ -99,7 +99,9 @@ func (d *Domains) EvenBounds(rf int16, brokersIn []int16) []Bound {
 	}
 	sitesInUse := 0
 	for _, s := range d.sites {
-		sitesInUse += min(1, racksInUse(s))
+		if racksInUse(s) > 0 {
+			sitesInUse++
+		}
 	}
 	bounds := d.Unbounded(rf)
 	for _, s := range d.sites {

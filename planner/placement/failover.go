@@ -48,7 +48,8 @@ func (m *model) orderChangedLists() []int16 {
 		m.orderByCounts(changed, lists)
 	}
 	if len(busy) > 0 {
-		loads, choices := m.loadsAfterFailures(NetworkOut, lists), failoverChoices(busy, NetworkOut, lists)
+		loads := m.loadsAfterFailures(NetworkOut, lists)
+		choices := failoverChoices(busy, NetworkOut, lists)
 		loads.search(choices, fixedReorderCost, roundsFor(len(busy), maxRounds))
 		if quiet := quietest(changed); len(quiet) > 0 {
 			m.orderByCounts(quiet, lists)
@@ -73,11 +74,13 @@ func quietest(partitions []*partition) []*partition {
 // gain.
 func (m *model) orderByCounts(partitions []*partition, lists []int16) {
 	const maxTieVisits = 20_000
-	loads, choices := m.loadsAfterFailures(LeaderCount, lists), failoverChoices(partitions, LeaderCount, lists)
-	loads.search(choices, 0, roundsFor(len(choices), maxRounds))
+	const noFixedCost = 0
+	loads := m.loadsAfterFailures(LeaderCount, lists)
+	choices := failoverChoices(partitions, LeaderCount, lists)
+	loads.search(choices, noFixedCost, roundsFor(len(choices), maxRounds))
 	best := slices.Clone(lists)
 	for round := range min(maxRounds, maxTieVisits/len(choices)) {
-		if loads.searchTies(choices, round) {
+		if gained := loads.searchTies(choices, round); gained {
 			copy(best, lists)
 		}
 	}
@@ -87,9 +90,11 @@ func (m *model) orderByCounts(partitions []*partition, lists []int16) {
 // forFailover returns the partition as the search sees it, for NetworkOut or LeaderCount. The result's
 // replica list is a slice of the given array, not a copy.
 func (p *partition) forFailover(measure Measure, lists []int16) failoverPartition {
-	out := failoverPartition{id: p.firstSlot, list: p.slotsIn(lists), offline: p.Offline, read: 1}
+	out := failoverPartition{id: p.firstSlot, list: p.slotsIn(lists), offline: p.Offline}
 	if measure == NetworkOut {
 		out.read, out.write = float64(p.ReadRate), float64(p.WriteRate)
+	} else {
+		out.read = 1 // Each leader then has a load of 1.
 	}
 	return out
 }
@@ -124,6 +129,7 @@ func (m *model) hasFailoverChoice(p *partition) bool {
 // preference. Lower ranks are better. If the preferred leader is down, the broker that has taken
 // over from it has the best rank.
 func (m *model) successorRank(p *partition, b int16) int32 {
+	// Both are above every leader rank, which is an int16.
 	const lagging, offline = 1 << 16, 1 << 17
 	rank := int32(m.leaderRank(p.topic, b))
 	switch {
@@ -146,7 +152,7 @@ func (m *model) sortBySuccessorRank(p *partition, list []int16) {
 }
 
 // fixedReorderCost is the cost of reordering a list, which keeps the search from changing many
-// lists for tiny gains. Its unit is failoverLoads.meanPartition. It is about the gain from moving
+// lists for tiny gains. Its unit is failoverLoads.meanPartition. It roughly equals the gain from moving
 // an average partition between brokers that differ by 2 % of their share.
 const fixedReorderCost = 2.5
 
@@ -162,7 +168,8 @@ func (m *model) reorder(measure Measure, lists []int16) {
 			movable = append(movable, p)
 		}
 	}
-	loads, choices := m.loadsAfterFailures(measure, lists), failoverChoices(movable, measure, lists)
+	loads := m.loadsAfterFailures(measure, lists)
+	choices := failoverChoices(movable, measure, lists)
 	leastGain := m.gainToReorder()
 	for range maxPasses {
 		before, peaks := slices.Clone(lists), loads.peaks()
@@ -184,12 +191,12 @@ const gainToStart, gainToContinue = 0.4, 0.1
 // a plan by itself.
 func (m *model) gainToReorder() float64 {
 	// An order that is best by traffic is up to 12 % worse by the number of leaders. A plan that does
-	// not know the traffic must not undo such an order, so it needs a gain above that. The exception
-	// is a plan that moves replicas or leaders for balance, which makes the old order obsolete.
+	// not know the traffic must not undo such an order, so it needs a gain above that.
 	const toOverruleTraffic = 0.15
 	tolerance := m.Balance.Tolerance
 	switch {
 	case slices.ContainsFunc(m.partitions, func(p partition) bool { return p.balanced }):
+		// Replicas or leaders move for balance, so the old order is obsolete even if it was made for traffic.
 		return gainToContinue * tolerance
 	case m.Balance.LacksTraffic:
 		return max(toOverruleTraffic, gainToStart*tolerance)
@@ -256,19 +263,21 @@ func (b *balancer) redirectForFailures() {
 		if !successorIsCopy || !loads.overloads(&p, 1+b.Balance.Tolerance) {
 			continue
 		}
-		s := step{item: it, from: p.list[1], newLeader: it.leader}
+		from := p.list[1]
 		candidates = candidates[:0]
 		for _, to := range it.topic.Eligible {
-			if b.rackOf[to] == b.rackOf[s.from] && !has(p.list, to) && !it.wasOn(to) {
+			isNewToPartition := !has(p.list, to) && !it.wasOn(to)
+			if isNewToPartition && b.rackOf[to] == b.rackOf[from] {
 				candidates = append(candidates, to)
 			}
 		}
-		s.to = loads.redirect(&p, candidates, fixedReorderCost, func(to int16) bool {
-			s.to = to
+		stepTo := func(to int16) step { return step{item: it, from: from, to: to, newLeader: it.leader} }
+		isAllowed := func(to int16) bool {
+			s := stepTo(to)
 			return b.staysInBands(s) && b.keepsReplicasSpread(s) && b.isAllowed(s)
-		})
-		if s.to != none {
-			b.takeStep(s)
+		}
+		if to := loads.redirect(&p, candidates, fixedReorderCost, isAllowed); to != none {
+			b.takeStep(stepTo(to))
 		}
 	}
 }
@@ -278,8 +287,9 @@ func (b *balancer) redirectForFailures() {
 func (b *balancer) staysInBands(s step) bool {
 	for m := DiskUse; m <= ReplicaCount; m++ {
 		source, target := &b.constraints[s.from][m], &b.constraints[s.to][m]
-		if source.distance(source.load-s.load[m]) > source.distance(source.load) ||
-			target.distance(target.load+s.load[m]) > target.distance(target.load) {
+		worsensSource := source.distance(source.load-s.load[m]) > source.distance(source.load)
+		worsensTarget := target.distance(target.load+s.load[m]) > target.distance(target.load)
+		if worsensSource || worsensTarget {
 			return false
 		}
 	}

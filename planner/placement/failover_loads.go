@@ -34,15 +34,17 @@ func (m *model) loadsAfterFailures(measure Measure, lists []int16) *failoverLoad
 		rank:     func(slot int32, b int16) int32 { return m.successorRank(m.partitionAt(slot), b) },
 		baseline: make([]float64, len(m.Brokers)),
 	}
+	counts := [failureKinds]int{brokerFails: len(m.Brokers), rackFails: m.Racks, siteFails: len(m.Sites)}
+	// first has the index in f.failures at which each kind begins.
 	var first [failureKinds]int32
-	for kind, n := range [failureKinds]int{len(m.Brokers), m.Racks, len(m.Sites)} {
+	for kind, n := range counts {
 		first[kind] = int32(len(f.failures))
 		for range n {
 			f.failures = append(f.failures, failure{kind: kind, added: make([]float64, len(m.Brokers))})
 		}
 	}
 	for i, b := range m.Brokers {
-		failures := [failureKinds]int32{int32(i), none, none}
+		failures := [failureKinds]int32{brokerFails: int32(i), rackFails: none, siteFails: none}
 		if b.Rack != none {
 			failures[rackFails] = first[rackFails] + int32(b.Rack)
 		}
@@ -115,7 +117,8 @@ func (f *failoverLoads) evenLoadAfter(failure int) float64 {
 	var load, weight float64
 	for b, broker := range f.brokers {
 		load += f.baseline[b] + f.failures[failure].added[b]
-		if broker.usable && broker.leads && !slices.Contains(broker.failures[:], int32(failure)) {
+		survives := broker.usable && !slices.Contains(broker.failures[:], int32(failure))
+		if survives && broker.leads {
 			weight += broker.weight
 		}
 	}
@@ -192,8 +195,8 @@ type successors struct {
 func (f *failoverLoads) successorsOf(p *failoverPartition, list []int16) successors {
 	next := successors{brokers: [failureKinds]int16{none, none, none}}
 	ofLeader := &f.brokers[list[0]].failures
-	var left [failureKinds]int
-	// The loop runs backwards, so that the first survivor of the list is the one that remains.
+	var survivors [failureKinds]int
+	// The loop runs backwards, so the first survivor of the list overwrites all later ones.
 	for _, b := range slices.Backward(list[1:]) {
 		if !f.isOnline(p, b) {
 			continue
@@ -201,11 +204,11 @@ func (f *failoverLoads) successorsOf(p *failoverPartition, list []int16) success
 		for kind, failure := range ofLeader {
 			if failure != none && failure != f.brokers[b].failures[kind] {
 				next.brokers[kind] = b
-				left[kind]++
+				survivors[kind]++
 			}
 		}
 	}
-	for kind, replicas := range left {
+	for kind, replicas := range survivors {
 		next.loads[kind] = p.load(replicas)
 	}
 	return next

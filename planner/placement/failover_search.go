@@ -10,15 +10,15 @@ import "iter"
 // gain. An order with other successors than at the start costs fixedCost times meanPartition, so a
 // list changes only for a gain above that.
 func (f *failoverLoads) search(partitions []failoverPartition, fixedCost float64, rounds int) {
-	first := make([][failureKinds]int16, len(partitions))
+	atStart := make([][failureKinds]int16, len(partitions))
 	for i := range partitions {
-		first[i] = f.successorsOf(&partitions[i], partitions[i].list).brokers
+		atStart[i] = f.successorsOf(&partitions[i], partitions[i].list).brokers
 	}
 	const takesTies = false
 	for range rounds {
 		gains := 0
 		for i := range partitions {
-			if f.takeBestOrder(&partitions[i], first[i], fixedCost*f.meanPartition, takesTies) {
+			if f.takeBestOrder(&partitions[i], atStart[i], fixedCost*f.meanPartition, takesTies) {
 				gains++
 			}
 		}
@@ -35,10 +35,10 @@ func (f *failoverLoads) search(partitions []failoverPartition, fixedCost float64
 func (f *failoverLoads) searchTies(partitions []failoverPartition, round int) (gained bool) {
 	// Without a fixed cost, the successors at the start do not matter.
 	const fixedCost = 0
-	var first [failureKinds]int16
+	var atStart [failureKinds]int16
 	for i := range partitions {
 		takesTies := hash(uint64(round)<<32+uint64(i))%2 == 0
-		if f.takeBestOrder(&partitions[i], first, fixedCost, takesTies) {
+		if f.takeBestOrder(&partitions[i], atStart, fixedCost, takesTies) {
 			gained = true
 		}
 	}
@@ -46,20 +46,21 @@ func (f *failoverLoads) searchTies(partitions []failoverPartition, round int) (g
 }
 
 // takeBestOrder gives a partition the order with the lowest sum of penalty and cost, and reports
-// whether that was a gain. The argument first has the successors at the start of the search. An order with
+// whether that was a gain. The argument atStart has the successors at the start of the search. An order with
 // any other successors costs fixedCost. If takesTies is set, an equally good order also replaces the
 // present one.
 func (f *failoverLoads) takeBestOrder(
-	p *failoverPartition, first [failureKinds]int16, fixedCost float64, takesTies bool,
+	p *failoverPartition, atStart [failureKinds]int16, fixedCost float64, takesTies bool,
 ) bool {
 	list := p.list
 	present := f.successorsOf(p, list)
 	costOf := func(s successors) float64 {
-		if s.brokers == first {
+		if s.brokers == atStart {
 			return 0
 		}
 		return fixedCost
 	}
+	// An order is taken if its delta is below lowest. A tie has a delta of about 0.
 	lowest := -roundingError
 	if takesTies {
 		lowest = roundingError
@@ -86,8 +87,10 @@ func (f *failoverLoads) takeBestOrder(
 // together with the leader, because it is in the same rack or site.
 func (f *failoverLoads) otherOrders(list []int16) iter.Seq[[]int16] {
 	return func(yield func([]int16) bool) {
+		// second and third are the indexes of the replicas that move forward to those places.
 		for second := 1; second < len(list); second++ {
-			thirdMatters := f.failTogether(list[0], list[second], rackFails) || f.failTogether(list[0], list[second], siteFails)
+			thirdMatters := f.failTogether(list[0], list[second], rackFails) ||
+				f.failTogether(list[0], list[second], siteFails)
 			lastThird := 2
 			if thirdMatters {
 				lastThird = max(2, len(list)-1)

@@ -69,7 +69,8 @@ func (f *filler) complete(p *partition) {
 			continue
 		}
 		worstRank := int16(anyRank)
-		if p.bestRank(none) > p.neededRank {
+		lacksNeededRank := p.bestRank(none) > p.neededRank
+		if lacksNeededRank {
 			worstRank = p.neededRank
 		}
 		to := f.bestBroker(p, worstRank)
@@ -129,5 +130,7 @@ func (f *filler) score(p *partition, b int16) [3]int64 {
 	if f.byFreeSpace {
 		return [3]int64{grade, -f.disks[b].freeAtEnd}
 	}
-	return [3]int64{grade, f.marginalTopicSkew(p.topic.replicaTotals, b, f.ofTopic[b]), f.marginalSkew(b, f.replicas[b])}
+	inTopic := f.marginalTopicSkew(p.topic.replicaTotals, b, f.ofTopic[b])
+	inCluster := f.marginalSkew(b, f.replicas[b])
+	return [3]int64{grade, inTopic, inCluster}
 }

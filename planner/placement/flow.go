@@ -46,8 +46,8 @@ type arc struct {
 	from, to int16
 }
 
-// pathLabel has the last arc of a path, and the cost of the whole path. The arc before it is in the label
-// of the broker that this arc comes from.
+// pathLabel has the last arc of a path, and the cost of the whole path. The previous arc is in
+// flow.labels[from].
 type pathLabel struct {
 	cost cost
 	// unit is none if the path begins at this broker, and so has no arc.
@@ -79,10 +79,15 @@ func newFlow(brokers int) *flow {
 // pathCost returns the cost of the cheapest path so far that gives a broker one more unit.
 func (f *flow) pathCost(b int16) *cost { return &f.labels[b].cost }
 
+// shortensPath reports whether an arc gives its target a cheaper path than the target has so far.
+func (f *flow) shortensPath(from, to int16, arcCost *cost) bool {
+	return f.labels[from].cost.plusLess(arcCost, &f.labels[to].cost)
+}
+
 // relax updates the label of an arc's target, if the arc gives it a cheaper path.
 func (f *flow) relax(from, to int16, unit int32, arcCost *cost) {
-	if pathCost := &f.labels[from].cost; pathCost.plusLess(arcCost, &f.labels[to].cost) {
-		f.labels[to] = pathLabel{cost: pathCost.plus(arcCost), unit: unit, from: from}
+	if f.shortensPath(from, to, arcCost) {
+		f.labels[to] = pathLabel{cost: f.pathCost(from).plus(arcCost), unit: unit, from: from}
 		f.relaxed = true
 	}
 }
@@ -126,9 +131,10 @@ func (f *flow) improve(n flowNetwork) bool {
 // findShortestPaths runs Bellman-Ford, which labels each broker with the cheapest path to it. If it
 // finds a negative cycle, it returns a broker on that cycle. Otherwise it returns none.
 func (f *flow) findShortestPaths(n flowNetwork) int16 {
+	var zero cost
 	// A path can begin at any broker, which then saves the cost of its last unit.
 	for _, b := range f.nodes {
-		f.labels[b] = pathLabel{cost: new(cost).minus(&f.lastUnit[b]), unit: none}
+		f.labels[b] = pathLabel{cost: zero.minus(&f.lastUnit[b]), unit: none}
 	}
 	// A path has fewer arcs than there are nodes, so one pass per node is enough.
 	for range f.nodes {
@@ -150,11 +156,12 @@ func (f *flow) findCycle() int16 {
 	firstStamp := f.stamp + 1
 	for _, b := range f.nodes {
 		f.stamp++
+		// The walk ends where the path begins, or at a broker that this call has already visited.
 		for f.visited[b] < firstStamp && f.labels[b].unit != none {
 			f.visited[b] = f.stamp
 			b = f.labels[b].from
 		}
-		if f.visited[b] == f.stamp {
+		if metOwnTrail := f.visited[b] == f.stamp; metOwnTrail {
 			return b
 		}
 	}
@@ -215,15 +222,16 @@ func (f *flow) augment(n flowNetwork) bool {
 	return false
 }
 
-// augmentDisjointPaths reuses the labels of the last search. It augments along every other negative
+// augmentDisjointPaths reuses the labels of the last search. It augments along each further negative
 // path that shares no broker with a path already used. That saves one search per path.
 func (f *flow) augmentDisjointPaths(n flowNetwork) {
 	f.stamp++
 	f.stampPath()
 	for _, b := range f.nodes {
 		l := &f.labels[b]
-		gains := l.unit != none && l.cost.plusLess(&f.nextUnit[b], &cost{})
-		if !gains || f.visited[b] == f.stamp {
+		var zero cost
+		endsNegativePath := l.unit != none && l.cost.plusLess(&f.nextUnit[b], &zero)
+		if !endsNegativePath || f.visited[b] == f.stamp {
 			continue
 		}
 		f.tracePath(b)

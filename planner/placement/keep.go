@@ -9,14 +9,16 @@ import (
 // goes through the replicas of each partition, the healthiest first. It keeps a replica if the
 // remaining replicas can still be placed within the bounds.
 //
-// This greedy choice keeps as many replicas as possible, because the sets of replicas that can stay
-// form a matroid. So every plan has to copy at least as many replicas as are missing afterwards.
+// No other order would keep more replicas. (In mathematical terms, the sets of replicas that can stay
+// form a matroid.) So every plan has to copy at least as many replicas as are missing afterwards.
 func (m *model) keepReplicas() {
 	k := keeper{model: m, inDomain: make([]int16, m.domains.Len())}
 	for i := range m.partitions {
 		if p := &m.partitions[i]; !p.fixed {
 			k.chosen = k.chosen[:0]
-			m.assignAll(p, k.choose(p).brokers)
+			kept, neededRank := k.choose(p)
+			p.neededRank = neededRank
+			m.assignAll(p, kept.brokers)
 		}
 	}
 }
@@ -24,11 +26,10 @@ func (m *model) keepReplicas() {
 // keeper chooses the replicas that stay, one partition after the other.
 type keeper struct {
 	*model
-	// These fields are buffers that are reused for each partition. inDomain counts its kept
-	// replicas in each rack, and the field chosen holds the brokers of its selections.
-	inDomain   []int16
-	candidates []presentReplica
-	chosen     []int16
+	// The other fields are buffers that are reused for each partition.
+	inDomain   []int16          // the number of kept replicas in each rack
+	candidates []presentReplica // the memory for the result of healthiestFirst
+	chosen     []int16          // the memory for selection.brokers
 }
 
 // selection is one possible choice of the replicas that stay, with the number of them that are in
@@ -43,36 +44,35 @@ func (s selection) isWorseThan(than selection) bool {
 	return cmp.Or(cmp.Compare(len(s.brokers), len(than.brokers)), cmp.Compare(s.inSync, than.inSync)) < 0
 }
 
-// choose returns the replicas of a partition that stay, and sets its neededRank.
+// choose returns the replicas of a partition that stay, and the partition's neededRank.
 //
 // If the topic has a leader preference, choose looks for the best leader rank that one replica can
 // have without an extra copy. If the preference is required, it can also drop a replica to make
 // room on a preferred broker.
-func (k *keeper) choose(p *partition) selection {
+func (k *keeper) choose(p *partition) (kept selection, neededRank int16) {
 	t := p.topic
 	replicas := k.healthiestFirst(p)
 	unranked := k.selectWithinBounds(p, replicas, none)
-	complete := len(unranked.brokers) == len(p.brokers)
-	if t.ranks == nil || (complete && !t.LeaderRequired) {
-		return unranked
+	needsNewReplica := len(unranked.brokers) != len(p.brokers)
+	ranksMatter := t.ranks != nil && (needsNewReplica || t.LeaderRequired)
+	if !ranksMatter {
+		return unranked, anyRank
 	}
-	best := unranked
+	kept, neededRank = unranked, anyRank
 	for _, rank := range t.allowedRanks(replicas) {
 		ranked, ok := k.selectWithRank(p, replicas, rank)
 		if !ok {
 			continue
 		}
 		if !ranked.isWorseThan(unranked) {
-			p.neededRank = rank
-			return ranked
+			return ranked, rank
 		}
-		isFirst := p.neededRank == anyRank
-		if t.LeaderRequired && (isFirst || best.isWorseThan(ranked)) {
-			p.neededRank = rank
-			best = ranked
+		isBestSoFar := neededRank == anyRank || kept.isWorseThan(ranked)
+		if t.LeaderRequired && isBestSoFar {
+			kept, neededRank = ranked, rank
 		}
 	}
-	return best
+	return kept, neededRank
 }
 
 // allowedRanks returns the distinct leader ranks of the eligible brokers and of the present replicas, the best first.
@@ -186,7 +186,9 @@ func (k *keeper) selectWithRank(p *partition, replicas []presentReplica, rank in
 	}
 	for _, r := range replicas {
 		if p.topic.rank(r.broker) <= rank && rackAdmits(k.rackOf[r.broker]) {
-			consider(k.selectWithinBounds(p, append([]presentReplica{r}, replicas...), none))
+			// The replica is now listed twice, but selectWithinBounds skips the second entry.
+			thisOneFirst := append([]presentReplica{r}, replicas...)
+			consider(k.selectWithinBounds(p, thisOneFirst, none))
 		}
 	}
 	for _, g := range p.topic.groups {

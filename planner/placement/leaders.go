@@ -11,16 +11,30 @@ import (
 // min-cost flow gives them the leaders that make their topic most even, with the fewest changes.
 func (m *model) chooseLeaders() {
 	l := &leaderChooser{
-		model:    m,
-		flow:     newFlow(len(m.Brokers)),
-		leadCost: make([]int8, len(m.brokerOf)),
-		total:    make([]int32, len(m.Brokers)),
-		ofTopic:  make([]int32, len(m.Brokers)),
+		model:       m,
+		flow:        newFlow(len(m.Brokers)),
+		leadCost:    make([]int8, len(m.brokerOf)),
+		ofAllTopics: make([]int32, len(m.Brokers)),
+		ofTopic:     make([]int32, len(m.Brokers)),
 	}
 	open := make([][]*partition, len(m.topics))
 	for i := range m.partitions {
 		p := &m.partitions[i]
-		if isOpen := l.keepLeader(p); isOpen {
+		if p.fixed && !p.HasStandIn {
+			if len(p.brokers) > 0 {
+				l.setLeader(p, p.brokers[0])
+			}
+			continue
+		}
+		bestRank := l.bestCandidateRank(p)
+		for j, b := range p.brokers {
+			l.leadCost[int(p.firstSlot)+j] = l.costToLead(p, b, bestRank)
+		}
+		leader, isOpen := l.initialLeader(p, bestRank)
+		if leader != none {
+			l.setLeader(p, leader)
+		}
+		if isOpen {
 			open[p.topic.index] = append(open[p.topic.index], p)
 		}
 	}
@@ -41,8 +55,8 @@ type leaderChooser struct {
 	flow *flow
 	// leadCost has, for each slot, the cost of making that replica the leader, or cannotLead.
 	leadCost []int8
-	// total has the number of leaders of all topics on each broker.
-	total []int32
+	// ofAllTopics has the number of leaders of all topics on each broker.
+	ofAllTopics []int32
 
 	// The remaining fields describe the topic whose leaders are being spread.
 	totals topicTotals
@@ -55,7 +69,7 @@ type leaderChooser struct {
 const (
 	// cannotLead is the leadCost of a replica that must not become the leader.
 	cannotLead = -1
-	// noLeadersRank is the rank of a broker with NoLeaders. It is worse than any rank in a leader
+	// noLeadersRank is the rank of a demoted broker: one with NoLeaders. It is worse than any rank in a leader
 	// preference.
 	noLeadersRank = anyRank - 1
 )
@@ -86,51 +100,46 @@ func (p *partition) hasReplicaInSync() bool {
 	return slices.ContainsFunc(p.brokers, func(b int16) bool { return !has(p.OutOfISR, b) })
 }
 
-// keepLeader lets a partition keep its preferred leader if it can, or else makes its live leader
-// the preferred one. It does neither if another replica has a better rank. Being down is not a reason by
-// itself to replace a preferred leader. keepLeader also sets the leadCost of the partition's slots, and
-// reports whether the flow should still choose the leader.
-func (l *leaderChooser) keepLeader(p *partition) (open bool) {
-	if p.fixed && !p.HasStandIn {
-		if len(p.brokers) > 0 {
-			l.setLeader(p, p.brokers[0])
-		}
-		return false
-	}
-	bestRank := int16(anyRank)
+// bestCandidateRank returns the best rank among the replicas that can become the leader, or anyRank if none can.
+func (l *leaderChooser) bestCandidateRank(p *partition) int16 {
+	best := int16(anyRank)
 	for _, b := range p.brokers {
 		if p.canBecomeLeader(b) {
-			bestRank = min(bestRank, l.rankFor(p, b))
+			best = min(best, l.rankFor(p, b))
 		}
 	}
-	for i, b := range p.brokers {
-		l.leadCost[int(p.firstSlot)+i] = l.costToLead(p, b, bestRank)
-	}
+	return best
+}
+
+// initialLeader returns the leader that a partition starts with, and whether the flow can choose another one.
+// The first choice is the present preferred leader, even if it is down. The second choice is the live leader.
+// If neither can keep leading, the result is none. bestRank is the partition's bestCandidateRank.
+func (l *leaderChooser) initialLeader(p *partition, bestRank int16) (leader int16, isOpen bool) {
 	hasUndemotedCandidate := bestRank < noLeadersRank
 	if p.HasStandIn && hasUndemotedCandidate {
 		// Among equally good candidates, prefer the live leader, which saves an election.
 		if has(p.brokers, p.Leader) && l.costToLead(p, p.Leader, bestRank) != cannotLead {
-			l.setLeader(p, p.Leader)
+			return p.Leader, true
 		}
-		return true
+		return none, true
 	}
 	if !p.isNew() {
 		for _, b := range [2]int16{p.Replicas[0], p.Leader} {
 			if has(p.brokers, b) && l.canKeepLeading(p, b, bestRank) {
-				l.setLeader(p, b)
 				evensLeaders := p.topic.EvenLeaders && !p.topic.Passive
-				return evensLeaders && p.canBecomeLeader(b)
+				return b, evensLeaders && p.canBecomeLeader(b)
 			}
 		}
 	}
 	hasCandidate := bestRank != anyRank
-	return hasCandidate
+	return none, hasCandidate
 }
 
 // rankFor is like leaderRank, but a broker with KeepsLeaders keeps its normal rank for the
 // partitions whose preferred leader it is now.
 func (l *leaderChooser) rankFor(p *partition, b int16) int16 {
-	if l.Brokers[b].KeepsLeaders && !p.isNew() && b == p.Replicas[0] {
+	isPreferredNow := !p.isNew() && b == p.Replicas[0]
+	if isPreferredNow && l.Brokers[b].KeepsLeaders {
 		return p.topic.rank(b)
 	}
 	return l.leaderRank(p.topic, b)
@@ -140,23 +149,28 @@ func (l *leaderChooser) rankFor(p *partition, b int16) int16 {
 // leader. bestRank is the best leader rank among the partition's replicas.
 func (l *leaderChooser) canKeepLeading(p *partition, b, bestRank int16) bool {
 	hasUndemotedCandidate := bestRank < noLeadersRank
-	if l.isDown(b) && hasUndemotedCandidate && l.failsOverToExcluded(p) {
+	if l.isDown(b) && hasUndemotedCandidate && l.failsOverToDemoted(p) {
 		return false
 	}
 	// Apply elects the preferred leader after it changes the replicas. If that leader is out of sync,
 	// the election would have to wait for it.
-	if l.Brokers[b].Alive && has(p.OutOfISR, b) && !p.keepsBrokers() && p.hasReplicaInSync() {
+	lags := l.Brokers[b].Alive && has(p.OutOfISR, b)
+	wouldDelayElection := lags && !p.keepsBrokers()
+	if wouldDelayElection && p.hasReplicaInSync() {
 		return false
 	}
 	rank := l.rankFor(p, b)
+	if rank <= bestRank {
+		return true
+	}
 	// In a Passive topic, a better rank alone changes no leader. Only NoLeaders does.
-	return rank <= bestRank || (p.topic.Passive && rank != noLeadersRank)
+	return p.topic.Passive && rank != noLeadersRank
 }
 
-// failsOverToExcluded reports whether a broker with NoLeaders leads, or would lead, in place of a
+// failsOverToDemoted reports whether a broker with NoLeaders leads, or would lead, in place of a
 // preferred leader that is down. An election can only choose the preferred leader. So the only way
-// to take the leadership from that broker is to put another live broker first.
-func (l *leaderChooser) failsOverToExcluded(p *partition) bool {
+// to take the leadership from the demoted broker is to put another live broker first.
+func (l *leaderChooser) failsOverToDemoted(p *partition) bool {
 	mustNotLead := func(b int16) bool { return b != none && l.Brokers[b].NoLeaders && !l.Brokers[b].KeepsLeaders }
 	staying := slices.DeleteFunc(slices.Clone(p.Replicas), func(b int16) bool { return !has(p.brokers, b) })
 	return mustNotLead(p.Leader) || mustNotLead(l.firstAlive(staying, none))
@@ -185,10 +199,10 @@ func (l *leaderChooser) costToLead(p *partition, b, bestRank int16) (n int8) {
 // setLeader makes b the preferred leader of a partition.
 func (l *leaderChooser) setLeader(p *partition, b int16) {
 	if p.leader != none {
-		l.total[p.leader]--
+		l.ofAllTopics[p.leader]--
 	}
 	p.leader = b
-	l.total[b]++
+	l.ofAllTopics[b]++
 }
 
 // spread evens out the leaders of a topic by changing those of the open partitions.
@@ -226,8 +240,8 @@ func (l *leaderChooser) leastBusyReplica(unit int32) int16 {
 
 // updateCosts stores in the flow what the last leader on a broker costs, and what one more would cost.
 func (l *leaderChooser) updateCosts(b int16) {
-	l.flow.nextUnit[b] = l.marginalCost(l.totals, b, l.ofTopic[b], l.total[b])
-	l.flow.lastUnit[b] = l.marginalCost(l.totals, b, l.ofTopic[b]-1, l.total[b]-1)
+	l.flow.nextUnit[b] = l.marginalCost(l.totals, b, l.ofTopic[b], l.ofAllTopics[b])
+	l.flow.lastUnit[b] = l.marginalCost(l.totals, b, l.ofTopic[b]-1, l.ofAllTopics[b]-1)
 }
 
 // maxExactLeaders is the most open partitions in a topic for which the flow finds the fewest leader changes. With more

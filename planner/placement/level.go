@@ -11,8 +11,8 @@ import (
 // cost for all of them: first the skew of the topic, and then the squared loads of the brokers. For example,
 // a topic with one partition is even on any broker, so bytes and traffic decide.
 
-// levelReplicas chooses the brokers of the replicas that must be copied or created anyway. If a partition
-// drops a replica that could stay in place of another, it also chooses which of them stays.
+// levelReplicas chooses the brokers of the replicas that must be copied or created anyway. It also chooses which
+// replica to drop. For example, with a lower replication factor, [1 2 3] can become [1 2] or [1 3].
 func (m *model) levelReplicas() {
 	arrivals := 0
 	for i := range m.partitions {
@@ -25,7 +25,8 @@ func (m *model) levelReplicas() {
 			continue
 		}
 		for j, b := range p.brokers {
-			if !p.wasOn(b) || slices.ContainsFunc(p.Replicas, func(to int16) bool { return p.isFreeMove(b, to) }) {
+			canStayInstead := func(other int16) bool { return p.isFreeMove(b, other) }
+			if !p.wasOn(b) || slices.ContainsFunc(p.Replicas, canStayInstead) {
 				choices = append(choices, openChoice{partition: p, broker: &p.brokers[j]})
 			}
 		}
@@ -37,17 +38,19 @@ func (m *model) levelReplicas() {
 		measures: []Measure{DiskUse, NetworkIn, ReplicaCount},
 		count:    (*topic).countReplicas,
 		totals:   func(t *topic) topicTotals { return t.replicaTotals },
-		targets: func(u openChoice) []int16 {
-			if u.wasOn(*u.broker) {
-				return u.Replicas
+		targets: func(c openChoice) []int16 {
+			if c.wasOn(*c.broker) {
+				return c.Replicas
 			}
-			return u.topic.Eligible
+			return c.topic.Eligible
 		},
-		canMove: func(u openChoice, to int16) bool {
-			from := *u.broker
-			return u.isFreeMove(from, to) && m.canMove(u.partition, from, to) && m.hasSpace(u.partition, from, to, atPeak)
+		canMove: func(c openChoice, to int16) bool {
+			from := *c.broker
+			return c.isFreeMove(from, to) &&
+				m.canMove(c.partition, from, to) &&
+				m.hasSpace(c.partition, from, to, atPeak)
 		},
-		move: func(u openChoice, to int16) { m.assign(u.partition, slices.Index(u.brokers, *u.broker), to) },
+		move: func(c openChoice, to int16) { m.assign(c.partition, slices.Index(c.brokers, *c.broker), to) },
 	})
 	l.level(choices)
 	l.spareFullerDisks(choices)
@@ -61,7 +64,15 @@ func (p *partition) isFreeMove(from, to int16) bool {
 		return !p.wasOn(to)
 	}
 	isDropped := p.wasOn(to) && p.canAdd(to)
-	return isDropped && p.allows(from) && p.disruption(to) >= p.disruption(from) && p.topic.rank(to) <= p.topic.rank(from)
+	if !isDropped {
+		return false
+	}
+	if !p.allows(from) {
+		return false // A replica that is kept on an ineligible broker stays there (see isExempt).
+	}
+	isAsHealthy := p.disruption(to) >= p.disruption(from)
+	ranksAsWell := p.topic.rank(to) <= p.topic.rank(from)
+	return isAsHealthy && ranksAsWell
 }
 
 // levelLeaders chooses the leader again for the partitions that get another preferred leader anyway. Among equally good
@@ -81,16 +92,20 @@ func (l *leaderChooser) levelLeaders() {
 	if len(choices) == 0 {
 		return
 	}
-	costOn := func(u openChoice, b int16) int8 { return l.leadCost[int(u.firstSlot)+slices.Index(u.brokers, b)] }
+	costOn := func(c openChoice, b int16) int8 { return l.leadCost[int(c.firstSlot)+slices.Index(c.brokers, b)] }
 	leaders := newLeveler(l.model, choices, unitKind{
 		measures: []Measure{NetworkOut, LeaderCount},
 		count:    (*topic).countLeaders,
 		totals:   func(t *topic) topicTotals { return t.leaderTotals },
-		targets:  func(u openChoice) []int16 { return u.brokers },
-		canMove: func(u openChoice, to int16) bool {
-			return has(u.brokers, to) && costOn(u, to) != cannotLead && costOn(u, to) == costOn(u, u.leader)
+		targets:  func(c openChoice) []int16 { return c.brokers },
+		canMove: func(c openChoice, to int16) bool {
+			if !has(c.brokers, to) {
+				return false
+			}
+			onTarget := costOn(c, to)
+			return onTarget != cannotLead && onTarget == costOn(c, c.leader)
 		},
-		move: func(u openChoice, to int16) { l.setLeader(u.partition, to) },
+		move: func(c openChoice, to int16) { l.setLeader(c.partition, to) },
 	})
 	leaders.level(choices)
 }
@@ -108,10 +123,10 @@ type unitKind struct {
 	measures []Measure
 	count    func(t *topic, byBroker []int32)
 	totals   func(t *topic) topicTotals
-	targets  func(u openChoice) []int16
+	targets  func(c openChoice) []int16
 	// canMove reports whether the rules allow the move, and the move adds no cost.
-	canMove func(u openChoice, to int16) bool
-	move    func(u openChoice, to int16)
+	canMove func(c openChoice, to int16) bool
+	move    func(c openChoice, to int16)
 }
 
 // leveler moves and swaps open choices as long as that lowers the cost.
@@ -120,11 +135,9 @@ type leveler struct {
 	unitKind
 	// load has the load of each broker.
 	load []loads
-	// perShare has, for each broker, the factor that turns a load into a multiple of the broker's
-	// share.
+	// perShare is 1 / share for each broker. So load * perShare is 1 if a broker has exactly its share.
 	perShare []loads
-	// weights has the factor that turns a load into a multiple of the mean share, multiplied by the
-	// importance of the measure.
+	// weights makes the measures comparable. It is each measure's importance, divided by the mean share.
 	weights loads
 	// ofTopic is the cache of countsOf.
 	ofTopic [][]int32
@@ -168,11 +181,11 @@ func newLeveler(m *model, choices []openChoice, kind unitKind) *leveler {
 		perShare: make([]loads, len(m.Brokers)),
 		ofTopic:  make([][]int32, len(m.topics)),
 	}
-	unknown := m.assumedLoad()
+	assumed := m.assumedLoad()
 	expected := func(p *partition) loads {
 		load := p.loadWith(len(p.brokers))
 		if p.isNew() {
-			load[DiskUse], load[NetworkIn] = unknown[DiskUse], unknown[NetworkIn]
+			load[DiskUse], load[NetworkIn] = assumed[DiskUse], assumed[NetworkIn]
 		}
 		return load
 	}
@@ -194,47 +207,65 @@ func newLeveler(m *model, choices []openChoice, kind unitKind) *leveler {
 
 // ignoreSmallDifferences treats brokers that hold about their share of bytes as if they held exactly their share. Such
 // brokers then receive equal amounts. Otherwise a broker that is slightly emptier would receive most copies, and a
-// drain would take as long as that one broker needs. The differences are kept if ignoring them saves no time: if no
-// bytes are copied, or if most of them go to brokers that restart or are much emptier anyway.
+// drain would take as long as that one broker needs.
 func (l *leveler) ignoreSmallDifferences(choices []openChoice) {
 	// small is a fraction of a share. It equals the default tolerance of the balance block.
 	const small = 0.1
+	// held has each broker's bytes without the replicas that it receives.
 	held := make([]float64, len(l.Brokers))
-	var total, copied float64
 	for _, b := range l.usable {
 		held[b] = l.load[b][DiskUse]
 	}
+	var copied float64
 	for i := range choices {
-		if u := &choices[i]; !u.wasOn(*u.broker) {
-			held[*u.broker] -= u.load[DiskUse]
-			copied += float64(u.bytes())
+		if c := &choices[i]; !c.wasOn(*c.broker) {
+			held[*c.broker] -= c.load[DiskUse]
+			copied += float64(c.bytes())
 		}
 	}
 	if copied == 0 {
 		return
 	}
-	var shares float64
-	for _, b := range l.usable {
-		total += held[b]
-		shares += 1 / l.perShare[b][DiskUse]
-	}
-	shareOf := func(b int16) float64 { return total / l.perShare[b][DiskUse] / shares }
-	var toSlowest float64
-	isSlowest := func(b int16) bool { return l.Brokers[b].Restarts || held[b] < (1-small)*shareOf(b) }
+	fair := l.divideByDiskShare(held)
+	var toBottlenecks float64
 	for i := range choices {
-		if b := *choices[i].broker; !choices[i].wasOn(b) && isSlowest(b) {
-			toSlowest += float64(choices[i].bytes())
+		c := &choices[i]
+		b := *c.broker
+		isMuchEmptier := held[b] < (1-small)*fair[b]
+		isBottleneck := l.Brokers[b].Restarts || isMuchEmptier
+		if isBottleneck && !c.wasOn(b) {
+			toBottlenecks += float64(c.bytes())
 		}
 	}
-	if toSlowest > copied/2 {
-		return
+	if toBottlenecks > copied/2 {
+		return // The run waits for those brokers anyway, so ignoring the differences saves no time.
 	}
 	for _, b := range l.usable {
-		share := shareOf(b)
-		surplus, limit := held[b]-share, small*share
-		l.load[b][DiskUse] -= min(max(surplus, -limit), limit)
+		surplus := held[b] - fair[b]
+		limit := small * fair[b]
+		ignored := clamp(surplus, -limit, limit)
+		l.load[b][DiskUse] -= ignored
 	}
 }
+
+// divideByDiskShare adds up the bytes of the usable brokers, and divides the sum in proportion to their shares.
+// Both lists are indexed by broker. Only the entries of usable brokers have a meaning.
+func (l *leveler) divideByDiskShare(bytes []float64) []float64 {
+	var total, allShares float64
+	for _, b := range l.usable {
+		share := 1 / l.perShare[b][DiskUse]
+		allShares += share
+		total += bytes[b]
+	}
+	parts := make([]float64, len(bytes))
+	for b := range parts {
+		parts[b] = total / l.perShare[b][DiskUse] / allShares // This is total * share / allShares.
+	}
+	return parts
+}
+
+// clamp returns the number from low to high that is closest to x.
+func clamp(x, low, high float64) float64 { return min(max(x, low), high) }
 
 // assumedLoad returns the load that a new partition is assumed to have: a quarter of the mean of
 // the existing partitions. If it were zero, new partitions would be placed regardless of how full
@@ -271,8 +302,9 @@ var smallestShare = loads{
 func (l *leveler) setShares(m Measure) {
 	weight := l.weight
 	mean := l.meanCapacity()
-	if m == DiskUse && mean > 0 {
-		// A broker does not report its disks during its restart.
+	knowsCapacities := mean > 0
+	if m == DiskUse && knowsCapacities {
+		// A restarting broker does not report its disks, so it is assumed to have the mean capacity.
 		weight = func(b int16) float64 { return cmp.Or(l.disks[b].capacity(), mean) }
 	}
 	var total, totalWeight float64
@@ -321,43 +353,46 @@ func (l *leveler) gain(from, to int16, moved *loads) (sum float64) {
 
 // pairGain is like gain, for the number of partitions that brokers share (see pairCounts). It counts only for
 // new partitions. Small topics would otherwise go to the same few sets of brokers, one after the other.
-func (l *leveler) pairGain(u *openChoice, to int16) float64 {
+func (l *leveler) pairGain(c *openChoice, to int16) float64 {
 	// One shared partition weighs as much as this many replicas.
 	const weight = 4
-	if !u.isNew() {
+	if !c.isNew() {
 		return 0
 	}
-	from := *u.broker
-	// Neither count may include this partition itself, or the broker that the replica leaves.
-	sharedBefore := l.shared.with(from, u.brokers) - int32(len(u.brokers)-1)
-	sharedAfter := l.shared.with(to, u.brokers) - l.shared.with(to, []int16{from})
+	from := *c.broker
+	// The counts include this partition itself, once for each of its other replicas.
+	otherReplicas := int32(len(c.brokers) - 1)
+	sharedBefore := l.shared.with(from, c.brokers) - otherReplicas
+	// The list of brokers still includes the broker that the replica leaves.
+	sharedAfter := l.shared.with(to, c.brokers) - l.shared.with(to, []int16{from})
 	fewer := sharedBefore - sharedAfter
 	return weight * l.weights[ReplicaCount] * l.perShare[to][ReplicaCount] * float64(fewer)
 }
 
 // moveToBest moves an open choice to the broker that lowers the cost most, among those that it tries. It reports
 // whether any broker lowers the cost.
-func (l *leveler) moveToBest(u *openChoice, tries int, round int32) bool {
-	targets := l.targets(*u)
-	start := int(hash(uint64(u.firstSlot)) % uint64(len(targets)))
-	best, leastSkew, most := int16(none), int64(0), 0.0
+func (l *leveler) moveToBest(c *openChoice, tries int, round int32) bool {
+	targets := l.targets(*c)
+	start := int(hash(uint64(c.firstSlot)) % uint64(len(targets)))
+	triedBefore := int(round) * tries
+	best, leastSkew, bestGain := int16(none), int64(0), 0.0
 	for i := range min(tries, len(targets)) {
-		to := targets[(start+int(round)*tries+i)%len(targets)]
-		skew := l.topicSkewChange(u, to)
+		to := targets[(start+triedBefore+i)%len(targets)]
+		skew := l.topicSkewChange(c, to)
 		if skew > leastSkew {
 			continue
 		}
-		if skew == 0 && u.isNew() && l.upsetsCounts(*u.broker, to) {
+		if skew == 0 && c.isNew() && l.upsetsCounts(*c.broker, to) {
 			continue
 		}
-		gain := l.gain(*u.broker, to, &u.load) + l.pairGain(u, to)
-		isBetter := skew < leastSkew || gain > most
-		if isBetter && l.unitKind.canMove(*u, to) {
-			best, leastSkew, most = to, skew, gain
+		gain := l.gain(*c.broker, to, &c.load) + l.pairGain(c, to)
+		isBetter := skew < leastSkew || gain > bestGain
+		if isBetter && l.unitKind.canMove(*c, to) {
+			best, leastSkew, bestGain = to, skew, gain
 		}
 	}
 	if best != none {
-		l.put(u, best)
+		l.put(c, best)
 	}
 	return best != none
 }
@@ -366,38 +401,40 @@ func (l *leveler) moveToBest(u *openChoice, tries int, round int32) bool {
 // most. It reports whether it swapped. It tries the choices that follow in the list, since those
 // tend to be of the same topic, and a swap within a topic never makes the topic uneven.
 func (l *leveler) swapWithBest(choices []openChoice, at, tries int, round int32) bool {
-	u := &choices[at]
+	c := &choices[at]
 	var best *openChoice
-	most := 0.0
+	bestGain := 0.0
+	triedBefore := int(round) * tries
 	for i := range min(tries, len(choices)-1) {
-		other := &choices[(at+1+int(round)*tries+i)%len(choices)]
-		from, to := *u.broker, *other.broker
+		other := &choices[(at+1+triedBefore+i)%len(choices)]
+		from, to := *c.broker, *other.broker
 		if from == to {
 			continue
 		}
-		skewsATopic := u.topic != other.topic && (l.topicSkewChange(u, to) > 0 || l.topicSkewChange(other, from) > 0)
+		skewsATopic := c.topic != other.topic && (l.topicSkewChange(c, to) > 0 || l.topicSkewChange(other, from) > 0)
 		if skewsATopic {
 			continue
 		}
 		var moved loads
 		for _, m := range l.measures {
-			moved[m] = u.load[m] - other.load[m]
+			moved[m] = c.load[m] - other.load[m]
 		}
-		if gain := l.gain(from, to, &moved); gain > most && l.unitKind.canMove(*u, to) && l.unitKind.canMove(*other, from) {
-			best, most = other, gain
+		gain := l.gain(from, to, &moved)
+		if gain > bestGain && l.unitKind.canMove(*c, to) && l.unitKind.canMove(*other, from) {
+			best, bestGain = other, gain
 		}
 	}
 	if best != nil {
-		from := *u.broker
-		l.put(u, *best.broker)
+		from := *c.broker
+		l.put(c, *best.broker)
 		l.put(best, from)
 	}
 	return best != nil
 }
 
 // topicSkewChange returns how the skew of a topic changes if one of its open choices goes to another broker.
-func (l *leveler) topicSkewChange(u *openChoice, to int16) int64 {
-	return l.skewChange(l.totals(u.topic), l.countsOf(u.topic), *u.broker, to)
+func (l *leveler) topicSkewChange(c *openChoice, to int16) int64 {
+	return l.skewChange(l.totals(c.topic), l.countsOf(c.topic), *c.broker, to)
 }
 
 // upsetsCounts reports whether moving a replica makes two brokers' numbers of replicas less even, and leaves
@@ -406,6 +443,7 @@ func (l *leveler) topicSkewChange(u *openChoice, to int16) int64 {
 func (l *leveler) upsetsCounts(from, to int16) bool {
 	// A broker is far from its share if the difference exceeds both of these limits.
 	const fewReplicas, fraction = 2, 0.05
+	// Both excess and limit return a fraction of the broker's share.
 	excess := func(b int16, added float64) float64 {
 		return (l.load[b][ReplicaCount]+added)*l.perShare[b][ReplicaCount] - 1
 	}
@@ -415,7 +453,7 @@ func (l *leveler) upsetsCounts(from, to int16) bool {
 		return false
 	}
 	getsTooMany := excess(to, 1) > limit(to)
-	keepsTooFew := -excess(from, -1) > limit(from)
+	keepsTooFew := excess(from, -1) < -limit(from)
 	return getsTooMany || keepsTooFew
 }
 
@@ -430,14 +468,14 @@ func (l *leveler) countsOf(t *topic) []int32 {
 }
 
 // put moves an open choice to another broker.
-func (l *leveler) put(u *openChoice, to int16) {
-	from := *u.broker
-	counts := l.countsOf(u.topic)
+func (l *leveler) put(c *openChoice, to int16) {
+	from := *c.broker
+	counts := l.countsOf(c.topic)
 	counts[from]--
 	counts[to]++
 	for _, m := range l.measures {
-		l.load[from][m] -= u.load[m]
-		l.load[to][m] += u.load[m]
+		l.load[from][m] -= c.load[m]
+		l.load[to][m] += c.load[m]
 	}
-	l.move(*u, to)
+	l.move(*c, to)
 }

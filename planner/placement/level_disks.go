@@ -12,17 +12,17 @@ import (
 // exception: it takes copies away from a disk that would end much fuller than the others. It only changes the targets
 // of copies that are needed anyway. So it never starts a move, and does not touch new partitions or choose leaders.
 
-// maxAboveMean is how much fuller a disk can end than the mean of the disks that can take a copy. It is a fraction of
-// the disk's capacity.
+// maxAboveMean limits how much fuller than the others a disk can end, as a fraction of its capacity. If the disks that
+// could take a copy end 60 % full on average, a disk above 70 % is too full for that copy.
 const maxAboveMean = 0.1
 
 // spareFullerDisks sends copies to emptier disks until no disk is too full, or no other broker can take its copies.
 func (l *leveler) spareFullerDisks(choices []openChoice) {
 	const maxRounds = 8
-	copies := lists.Filter(choices, openChoice.canFollowSpace)
+	copies := lists.Filter(choices, openChoice.isRedirectable)
 	// The copies with the most bytes for their traffic go first, since a large disk does not come with a fast network.
-	sortHeaviestFirst(copies, func(u *openChoice) (float64, int32) {
-		return float64(u.Size) / float64(u.WriteRate+negligibleRate), u.firstSlot
+	sortHeaviestFirst(copies, func(c *openChoice) (float64, int32) {
+		return float64(c.Size) / float64(c.WriteRate+negligibleRate), c.firstSlot
 	})
 	for range roundsFor(len(copies), maxRounds) {
 		if !l.redirectCopies(copies) {
@@ -31,25 +31,25 @@ func (l *leveler) spareFullerDisks(choices []openChoice) {
 	}
 }
 
-// canFollowSpace reports whether a choice is a copy whose target can depend on how full the disks are. A topic with
+// isRedirectable reports whether a choice is a copy whose target can depend on how full the disks are. A topic with
 // EvenReplicas must stay even, or the next plan would move its replicas back.
-func (u openChoice) canFollowSpace() bool {
-	return u.bytes() > 0 && !u.wasOn(*u.broker) && !u.topic.EvenReplicas
+func (c openChoice) isRedirectable() bool {
+	return c.bytes() > 0 && !c.wasOn(*c.broker) && !c.topic.EvenReplicas
 }
 
 // redirectCopies is one round of spareFullerDisks. It reports whether any copy got another target.
 func (l *leveler) redirectCopies(copies []openChoice) (redirected bool) {
-	// No mean is below the emptiest disk, so most clusters need no search.
+	// A mean is never below the emptiest disk. So a disk within lowestLimit cannot be too full, and needs no search.
 	lowestLimit := l.leastUsed() + maxAboveMean
 	for i := range copies {
-		u := &copies[i]
-		from := *u.broker
+		c := &copies[i]
+		from := *c.broker
 		if d := &l.disks[from]; !d.growsNoticeably() || d.usedWith(0) <= lowestLimit {
 			continue
 		}
-		if to := l.emptierTarget(u); to != none {
-			l.put(u, to)
-			l.redirected = append(l.redirected, redirectedCopy{partition: u.partition, from: from, to: to})
+		if to := l.emptierTarget(c); to != none {
+			l.put(c, to)
+			l.redirected = append(l.redirected, redirectedCopy{partition: c.partition, from: from, to: to})
 			redirected = true
 		}
 	}
@@ -58,24 +58,24 @@ func (l *leveler) redirectCopies(copies []openChoice) (redirected bool) {
 
 // emptierTarget returns the broker to which a copy should go instead, or none. Among the brokers that stay within
 // maxAboveMean, it takes the one that keeps the topic most even.
-func (l *leveler) emptierTarget(u *openChoice) int16 {
-	used := l.disks[*u.broker].usedWith(0)
-	canTake := func(b int16) bool { return l.disks[b].hasCapacity() && l.unitKind.canMove(*u, b) }
+func (l *leveler) emptierTarget(c *openChoice) int16 {
+	used := l.disks[*c.broker].usedWith(0)
+	canTake := func(b int16) bool { return l.disks[b].hasCapacity() && l.unitKind.canMove(*c, b) }
 	// This test only saves time: the rules are slow to check, and few brokers are much emptier.
 	isMuchEmptier := func(b int16) bool { return l.disks[b].isBelow(used-maxAboveMean) && canTake(b) }
-	if !slices.ContainsFunc(u.topic.Eligible, isMuchEmptier) {
+	if !slices.ContainsFunc(c.topic.Eligible, isMuchEmptier) {
 		return none
 	}
-	targets := lists.Filter(u.topic.Eligible, canTake)
-	limit := l.meanUsed(append(targets, *u.broker)) + maxAboveMean
-	usedWithCopy := func(b int16) float64 { return l.disks[b].usedWith(u.bytes()) }
+	targets := lists.Filter(c.topic.Eligible, canTake)
+	limit := l.meanUsed(append(targets, *c.broker)) + maxAboveMean
+	usedWithCopy := func(b int16) float64 { return l.disks[b].usedWith(c.bytes()) }
 	targets = slices.DeleteFunc(targets, func(b int16) bool { return usedWithCopy(b) > limit })
 	if used <= limit || len(targets) == 0 {
 		return none
 	}
 	return slices.MinFunc(targets, func(a, b int16) int {
 		return cmp.Or(
-			cmp.Compare(l.topicSkewChange(u, a), l.topicSkewChange(u, b)),
+			cmp.Compare(l.topicSkewChange(c, a), l.topicSkewChange(c, b)),
 			cmp.Compare(usedWithCopy(a), usedWithCopy(b)),
 		)
 	})
@@ -110,7 +110,7 @@ func (d *disk) usedWith(added int64) float64 {
 	return 1 - float64(d.freeAtEnd-added)/float64(d.Capacity)
 }
 
-// isBelow reports whether less than a fraction of the disk is known to be used after the plan.
+// isBelow reports whether the disk ends less full than the given fraction. It is false if the capacity is unknown.
 func (d *disk) isBelow(fraction float64) bool { return d.hasCapacity() && d.usedWith(0) < fraction }
 
 // growsNoticeably reports whether the disk is known to receive more than a tiny part of its capacity. Without this

@@ -50,7 +50,9 @@ func (m *model) forcedCopies(p *partition) int {
 	for _, b := range p.Replicas {
 		if m.canKeep(p, b) {
 			present[m.rackOf[b]]++
-			lacksLeader = lacksLeader && t.rank(b) >= t.LeaderRanks
+			if isPreferred := t.rank(b) < t.LeaderRanks; isPreferred {
+				lacksLeader = false
+			}
 		}
 	}
 	var canStay, mustArrive int16
@@ -91,7 +93,8 @@ func (m *model) forcedArrivals(t *topic, before, after []int32) (n int) {
 			lastArrivals[m.marginalTopicSkew(t.replicaTotals, b, after[b])]--
 		case before[b] < after[b]:
 			lastArrivals[m.marginalTopicSkew(t.replicaTotals, b, after[b]-1)]++
-			n += int(after[b] - before[b] - 1)
+			allButLast := after[b] - before[b] - 1
+			n += int(allButLast)
 		}
 	}
 	for _, arrivals := range lastArrivals {

@@ -178,7 +178,8 @@ func (m *model) allocate() {
 		for j := range m.Topics[i].Partitions {
 			p := &m.Topics[i].Partitions[j]
 			partitions++
-			slots += max(min(int(p.RF), len(m.Brokers)), len(p.Replicas), len(p.Pin))
+			possibleRF := min(int(p.RF), len(m.Brokers))
+			slots += max(possibleRF, len(p.Replicas), len(p.Pin))
 		}
 	}
 	m.partitions = make([]partition, 0, partitions)
@@ -202,8 +203,8 @@ func (m *model) addPartitions(t *topic) {
 		default:
 			m.addSlots(&p, int(p.RF))
 		}
-		someStageMovesIt := !untouched && (!p.fixed || p.Movable)
-		if someStageMovesIt {
+		someStageCanMoveIt := !untouched && (!p.fixed || p.Movable)
+		if someStageCanMoveIt {
 			p.bounds = m.reachableBounds(t, p.Partition, usualBounds)
 		}
 		m.partitions = append(m.partitions, p)
@@ -276,7 +277,7 @@ func (m *model) firstAlive(list []int16, except int16) int16 {
 func brokerSetKey(t *Topic) string {
 	key := make([]byte, 0, 2*(len(t.Eligible)+len(t.LeaderRank)+1))
 	key = appendKey(key, t.Eligible...)
-	key = appendKey(key, none)
+	key = appendKey(key, none) // This separates the two lists.
 	return string(appendKey(key, t.LeaderRank...))
 }
 
@@ -316,7 +317,8 @@ func (s *brokerSet) restarts(b int16) bool { return has(s.restarting, b) }
 
 // isEligibleFor reports whether a broker is eligible for one of the topic's partitions.
 func (s *brokerSet) isEligibleFor(p *Partition, b int16) bool {
-	return s.eligible[b] && (!p.Urgent || !s.restarts(b))
+	comesBackTooLate := p.Urgent && s.restarts(b)
+	return s.eligible[b] && !comesBackTooLate
 }
 
 // rank returns a broker's place in the leader preference, or 0 without a preference.

@@ -1,9 +1,9 @@
 package placement
 
 // canCountPairs reports whether a cluster is small enough to keep a number for each pair of brokers
-// in memory. The limit is 2,048 brokers.
+// in memory.
 func canCountPairs(brokers int) bool {
-	const maxPairs = 4 << 20
+	const maxPairs = 2048 * 2048
 	return brokers*brokers <= maxPairs
 }
 

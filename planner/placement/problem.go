@@ -154,9 +154,9 @@ type Partition struct {
 	// Reorderable means that a Promoted broker can move forward in the list, even if the partition is Frozen
 	// or its topic is Fixed. It is never set together with Pin.
 	Reorderable bool
-	// HasStandIn means that the preferred leader is dead or demoted. The replica that has taken its place, as Leader or
-	// as the first of Replicas, is only a temporary leader. The leader is then chosen again, even if the partition is
-	// Frozen or its topic is Fixed. It is never set together with Pin.
+	// HasStandIn means that the preferred leader is dead or demoted, and another replica stands in for it. The
+	// stand-in is Leader, or the first of Replicas. Solve then chooses the leader again, even if the partition is
+	// Frozen or its topic is Fixed. HasStandIn is never set together with Pin.
 	HasStandIn bool
 	// Replicas is the replica list once all running reassignments have ended. It is nil for a new
 	// partition.

@@ -15,8 +15,8 @@ const (
 	secondPlace
 )
 
-// promoteBelow is the fraction of its share below which a broker moves forward in more lists. A line leaders = true can
-// stay in the configuration, so small differences must not cause a plan.
+// promoteBelow is a fraction of a broker's share of places. A broker that has this much needs no further places.
+// "leaders = true" can stay in the configuration for good, so small differences must not cause a plan.
 const promoteBelow = 0.9
 
 // promoteLeaders gives the Promoted brokers their share of the preferred leaders.
@@ -41,9 +41,16 @@ func (m *model) promote(place int, lists []int16) {
 	if !m.promotesAny() {
 		return
 	}
-	r := &promoter{model: m, place: place, lists: lists, counts: map[int][]int32{}}
-	r.share, r.surplus = make([]float64, len(m.Brokers)), make([]float64, len(m.Brokers))
-	r.sent = make([]float64, len(m.Brokers))
+	r := &promoter{
+		model:   m,
+		place:   place,
+		lists:   lists,
+		share:   make([]float64, len(m.Brokers)),
+		surplus: make([]float64, len(m.Brokers)),
+		sent:    make([]float64, len(m.Brokers)),
+		counts:  map[int][]int32{},
+	}
+	// candidates has, for each Promoted broker, the partitions in which it could take the place.
 	candidates := make([][]*partition, len(m.Brokers))
 	for _, i := range permutation(len(m.partitions), 0) {
 		p := &m.partitions[i]
@@ -51,7 +58,7 @@ func (m *model) promote(place int, lists []int16) {
 			continue
 		}
 		peers := r.peers(p)
-		r.hold(p, 1)
+		r.countHolder(p, 1)
 		for _, b := range peers {
 			if !p.topic.BalancesLeaders {
 				r.share[b] += 1 / float64(len(peers))
@@ -66,8 +73,9 @@ func (m *model) promote(place int, lists []int16) {
 		r.handOver(candidates[b], b, r.ruleAsks)
 	}
 	for b := range int16(len(m.Brokers)) {
-		isWellBelowShare := r.surplus[b] < (promoteBelow-1)*r.share[b]
-		if isWellBelowShare {
+		lacking := -r.surplus[b]
+		tolerated := (1 - promoteBelow) * r.share[b]
+		if lacking > tolerated {
 			r.handOver(candidates[b], b, r.evensShares)
 		}
 	}
@@ -75,8 +83,8 @@ func (m *model) promote(place int, lists []int16) {
 
 // canPromote reports whether a partition can get another order without waiting for any of its replicas.
 func (p *partition) canPromote() bool {
-	isObstacle := func(b int16) bool { return !p.allows(b) || has(p.OutOfISR, b) || p.topic.restarts(b) }
-	return p.Reorderable && !slices.ContainsFunc(p.brokers, isObstacle)
+	isUnready := func(b int16) bool { return !p.allows(b) || has(p.OutOfISR, b) || p.topic.restarts(b) }
+	return p.Reorderable && !slices.ContainsFunc(p.brokers, isUnready)
 }
 
 // promoter moves Promoted brokers forward to one place in the replica lists: firstPlace or secondPlace.
@@ -84,8 +92,9 @@ type promoter struct {
 	*model
 	place int
 	lists []int16
-	// share is the number of lists in which each broker should have the place. A list with three peers adds a third to
-	// each peer's share. surplus is the actual number minus the share. Both ignore topics with BalancesLeaders.
+	// share is the number of lists in which each broker should have the place. If three replicas of a list can take
+	// the place, each gets a third. surplus is the actual number minus the share. Both ignore topics with
+	// BalancesLeaders.
 	share, surplus []float64
 	// sent is the outgoing traffic of the partitions in which each broker has the place, in bytes per second.
 	sent []float64
@@ -93,6 +102,7 @@ type promoter struct {
 	counts map[int][]int32
 }
 
+// holder returns the broker that has the place in a partition's list.
 func (r *promoter) holder(p *partition) int16 { return p.slotsIn(r.lists)[r.place] }
 
 // peers returns the replicas that can take the place: those with the best leader rank.
@@ -119,8 +129,8 @@ func (r *promoter) countsOf(p *partition) []int32 {
 	return r.counts[group]
 }
 
-// hold adds n to the counts of the broker that has the place in a partition's list.
-func (r *promoter) hold(p *partition, n int32) {
+// countHolder adds n to the counts of the broker that has the place in a partition's list.
+func (r *promoter) countHolder(p *partition, n int32) {
 	r.countsOf(p)[r.holder(p)] += n
 	r.sent[r.holder(p)] += float64(n) * p.sends()
 	if !p.topic.BalancesLeaders {
@@ -148,20 +158,26 @@ func (r *promoter) ruleAsks(p *partition, b int16) bool {
 // of the topic less even. This keeps a place from moving back and forth between brokers. See relievesHolder for
 // the one exception.
 func (r *promoter) evensShares(p *partition, b int16) bool {
+	if p.topic.BalancesLeaders {
+		return false
+	}
 	lacksWholePlace := r.surplus[b] < -1+roundingError
 	keepsTopicEven := r.place == secondPlace || r.gain(p, b) >= 0
 	canSpare := r.surplus[r.holder(p)] > roundingError || r.relievesHolder(p, b)
-	return !p.topic.BalancesLeaders && lacksWholePlace && canSpare && keepsTopicEven
+	return lacksWholePlace && canSpare && keepsTopicEven
 }
 
 // relievesHolder reports whether a partition is so busy that its leader should hand it to b, even if that leader has no
-// more than its share of leaders. A Promoted leader keeps it, or the next plan could give it other partitions instead.
+// more than its share of leaders.
 func (r *promoter) relievesHolder(p *partition, b int16) bool {
 	// heavy is a fraction of the leader's traffic.
 	const heavy = 0.2
 	from := r.holder(p)
+	if r.Brokers[from].Promoted {
+		return false // This leader could fall below its share, and the next plan would then promote it again.
+	}
 	isHeavy := r.place == firstPlace && p.sends() >= heavy*r.sent[from]
-	return isHeavy && !r.Brokers[from].Promoted && r.evensTraffic(p, b)
+	return isHeavy && r.evensTraffic(p, b)
 }
 
 // sends returns the bytes per second that the leader of a partition sends.
@@ -172,7 +188,9 @@ func (r *promoter) evensTraffic(p *partition, b int16) bool {
 	const clearlyLess = 0.95
 	from := r.holder(p)
 	isBusy := r.sent[from] > negligibleRate
-	return isBusy && (r.sent[b]+p.sends())/r.weight(b) < clearlyLess*r.sent[from]/r.weight(from)
+	receiverAfter := (r.sent[b] + p.sends()) / r.weight(b)
+	limit := clearlyLess * r.sent[from] / r.weight(from)
+	return isBusy && receiverAfter < limit
 }
 
 // handOverBusy makes broker b the leader of wanted partitions as long as that evens out the traffic. It always tries
@@ -198,22 +216,23 @@ func (r *promoter) handOverBusy(partitions []*partition, b int16, isWanted func(
 			r.give(p, b)
 		}
 		ledBy[from] = ledBy[from][:last]
-		if last == 0 {
+		if len(ledBy[from]) == 0 {
 			leaders = slices.DeleteFunc(leaders, func(leader int16) bool { return leader == from })
 		}
 	}
 }
 
 // handOver gives broker b the place in each partition for which a condition holds. It goes through the
-// partitions in rounds, and those with the highest gain come first. Within a round for the first place, busy
-// partitions even out the traffic, and the quietest ones then make up the number.
+// partitions in rounds, and those with the highest gain come first. For the first place, each round begins with
+// busy partitions, until the traffic is even. If b still needs more places, it gets the quietest partitions.
 func (r *promoter) handOver(partitions []*partition, b int16, isWanted func(*partition, int16) bool) {
 	partitions = slices.Clone(partitions)
 	if r.place == firstPlace {
 		slices.SortStableFunc(partitions, func(x, y *partition) int { return cmp.Compare(x.sends(), y.sends()) })
 	}
+	needsNoChange := func(p *partition) bool { return r.holder(p) == b || !isWanted(p, b) }
 	for {
-		partitions = slices.DeleteFunc(partitions, func(p *partition) bool { return r.holder(p) == b || !isWanted(p, b) })
+		partitions = slices.DeleteFunc(partitions, needsNoChange)
 		if len(partitions) == 0 {
 			return
 		}
@@ -242,9 +261,9 @@ func (r *promoter) give(p *partition, b int16) {
 	if slices.Equal(list, p.Replicas) {
 		p.promotes = true
 	}
-	r.hold(p, -1)
+	r.countHolder(p, -1)
 	moveForward(list, slices.Index(list, b), r.place)
-	r.hold(p, 1)
+	r.countHolder(p, 1)
 	if r.place == firstPlace {
 		p.leader = b
 	}

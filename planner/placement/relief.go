@@ -24,23 +24,28 @@ func (m *model) relieveDisks(isPaused bool) {
 		if d.NeededSoon == 0 && !isPaused {
 			return 0
 		}
-		return max(d.NeededSoon, state.DiskReserve(d.Capacity)) - d.freeAtEnd
+		needed := max(d.NeededSoon, state.DiskReserve(d.Capacity))
+		return needed - d.freeAtEnd
 	}
-	full := slices.DeleteFunc(slices.Clone(m.usable), func(broker int16) bool { return lacking(broker) <= 0 })
-	if len(full) == 0 {
+	tooFull := slices.DeleteFunc(slices.Clone(m.usable), func(broker int16) bool { return lacking(broker) <= 0 })
+	if len(tooFull) == 0 {
 		return
 	}
-	slices.SortStableFunc(full, func(a, b int16) int { return cmp.Compare(m.disks[a].freeAtEnd, m.disks[b].freeAtEnd) })
+	slices.SortStableFunc(tooFull, func(a, b int16) int {
+		return cmp.Compare(m.disks[a].freeAtEnd, m.disks[b].freeAtEnd)
+	})
 	b := newBalancer(m)
 	b.budget = m.Balance.MaxCopy
-	for _, from := range full {
+	for _, from := range tooFull {
 		for _, it := range b.quickestToMove(from, lacking(from)) {
 			if lacking(from) <= 0 {
 				break
 			}
 			if s, found := b.reliefStep(it, from); found {
 				b.takeStep(s)
-				it.balanced, it.balancedFor, it.relievesDisk = true, DiskUse, true
+				it.balanced = true
+				it.balancedFor = DiskUse
+				it.relievesDisk = true
 			}
 		}
 	}
@@ -52,12 +57,14 @@ func (b *balancer) quickestToMove(from int16, lacking int64) []*item {
 	const tinyPart = 200
 	var useful, tiny []*item
 	for i := range b.items {
-		switch it := &b.items[i]; {
-		case it.bytes() == 0 || !has(it.brokers, from) || !it.wasOn(from):
-			// The item is empty, leaves the broker anyway, or is not there now.
-		case it.bytes() < lacking/tinyPart:
+		it := &b.items[i]
+		staysOnBroker := it.wasOn(from) && has(it.brokers, from)
+		if !staysOnBroker || it.bytes() == 0 {
+			continue
+		}
+		if it.bytes() < lacking/tinyPart {
 			tiny = append(tiny, it)
-		default:
+		} else {
 			useful = append(useful, it)
 		}
 	}
@@ -77,9 +84,13 @@ func (b *balancer) reliefStep(it *item, from int16) (best step, found bool) {
 		if found && b.disks[to].arriving >= b.disks[best.to].arriving {
 			continue
 		}
+		// If possible, the leader stays. The next choice is the new replica, and then any other.
 		for _, leader := range slices.Concat([]int16{it.leader, to}, it.brokers) {
+			if leader == from {
+				continue
+			}
 			s := step{item: it, from: from, to: to, newLeader: leader}
-			if leader != from && b.isAllowed(s) && b.keepsReplicasSpread(s) && b.keepsLeadersSpread(s) {
+			if b.isAllowed(s) && b.keepsReplicasSpread(s) && b.keepsLeadersSpread(s) {
 				best, found = s, true
 				break
 			}

@@ -41,8 +41,8 @@ func (m *model) repairsWithoutSpace() map[int][]int32 {
 		f.complete(p)
 		// A full disk would stop far more partitions than one repair protects. Only an outage justifies
 		// using up the reserve.
-		keepsReserve := !p.Repair.Unwritable
-		if !trial.copiesFit(p, keepsReserve) {
+		mustKeepReserve := !p.Repair.Unwritable
+		if !trial.copiesFit(p, mustKeepReserve) {
 			trial.assignAll(p, kept)
 			unrepaired[p.topic.index] = append(unrepaired[p.topic.index], p.id)
 		}
@@ -50,10 +50,11 @@ func (m *model) repairsWithoutSpace() map[int][]int32 {
 	return unrepaired
 }
 
+// overfillsForRepairs reports whether the placement so far has a repair that does not fit on its disk.
 func (m *model) overfillsForRepairs() bool {
-	const keepsReserve = false
+	const mustKeepReserve = false
 	for i := range m.partitions {
-		if p := &m.partitions[i]; p.Repair != nil && !m.copiesFit(p, keepsReserve) {
+		if p := &m.partitions[i]; p.Repair != nil && !m.copiesFit(p, mustKeepReserve) {
 			return true
 		}
 	}
@@ -61,8 +62,8 @@ func (m *model) overfillsForRepairs() bool {
 }
 
 // copiesFit reports whether the placed copies of a partition have their headroom, even if they start after all other
-// copies.
-func (m *model) copiesFit(p *partition, keepsReserve bool) bool {
+// copies. With mustKeepReserve, peakReservePercent of each disk must also stay free.
+func (m *model) copiesFit(p *partition, mustKeepReserve bool) bool {
 	lacksSpace := func(b int16) bool {
 		if b == none || p.wasOn(b) || m.disks[b].Disk == nil {
 			return false
@@ -76,7 +77,7 @@ func (m *model) copiesFit(p *partition, keepsReserve bool) bool {
 		if d.dirs != nil && !d.dirs.fits(0, m.Headroom) {
 			return true
 		}
-		return keepsReserve && d.freeAtEnd < d.Capacity/100*peakReservePercent
+		return mustKeepReserve && d.freeAtEnd < d.Capacity/100*peakReservePercent
 	}
 	return p.bytes() == 0 || !slices.ContainsFunc(p.brokers, lacksSpace)
 }

@@ -31,8 +31,11 @@ func (m *model) boundsAllow(p *partition, from, toRack int16) bool {
 	if fromRack == toRack {
 		return true
 	}
+	if !p.canShift(m.rackOf, fromRack, toRack) {
+		return false
+	}
 	fromSite, toSite := m.siteOf[from], m.domains.SiteOf(toRack)
-	return p.canShift(m.rackOf, fromRack, toRack) && (fromSite == toSite || p.canShift(m.siteOf, fromSite, toSite))
+	return fromSite == toSite || p.canShift(m.siteOf, fromSite, toSite)
 }
 
 // canShift reports whether a replica can move from one domain to another without breaking their bounds.
@@ -115,10 +118,11 @@ func (m *model) hasOwnBounds(p *Partition) bool {
 // Bounds returns how many of a partition's rf replicas each domain can hold under the topic's
 // RackSpread. brokersIn has the number of brokers that the partition can use in each domain.
 func (t *Topic) Bounds(d *Domains, rf int16, brokersIn []int16) []Bound {
+	realRacks := d.NoRack() // The domains below NoRack are the real racks.
 	switch t.RackSpread {
 	case SpreadEven:
 		bounds := d.EvenBounds(rf, brokersIn)
-		for rack := range d.NoRack() {
+		for rack := range realRacks {
 			if brokersIn[rack] == 0 {
 				bounds[rack] = Bound{Max: rf}
 			}
@@ -126,13 +130,16 @@ func (t *Topic) Bounds(d *Domains, rf int16, brokersIn []int16) []Bound {
 		return bounds
 	case SpreadDistinct:
 		bounds := d.EvenBounds(rf, brokersIn)
-		for rack := range d.NoRack() {
+		for rack := range realRacks {
 			bounds[rack] = Bound{Max: 1}
 		}
 		return bounds
 	case SpreadPerRack:
 		bounds := d.Unbounded(rf)
-		clear(bounds[:d.NoRack()+1])
+		for rack := range realRacks {
+			bounds[rack] = Exactly(0)
+		}
+		bounds[d.NoRack()] = Exactly(0)
 		for rack, n := range t.PerRack {
 			bounds[rack] = Exactly(n)
 		}
@@ -157,7 +164,8 @@ func (m *model) boundsOf(t *topic, p *Partition) (bounds []Bound, brokersIn []in
 			m.domains.Add(brokersIn, m.rackOf[b], 1)
 		}
 	}
-	// A broker whose replica is lost cannot be used. If the replica is dropped, it does not count for the bounds either.
+	// A broker whose replica is lost cannot be used. If that replica is dropped, the broker is subtracted before the
+	// bounds are computed.
 	for _, b := range p.Lost {
 		if t.isEligibleFor(p, b) && p.IsDropped(b) {
 			m.domains.Add(brokersIn, m.rackOf[b], -1)
@@ -167,7 +175,7 @@ func (m *model) boundsOf(t *topic, p *Partition) (bounds []Bound, brokersIn []in
 	if bounds == nil {
 		bounds = t.Bounds(m.domains, p.RF, brokersIn)
 	}
-	// If the replica will be rebuilt elsewhere, its broker is subtracted only now, so the loss does not change the bounds.
+	// A lost replica that is rebuilt elsewhere must not change the bounds. So its broker is subtracted afterwards.
 	for _, b := range p.Lost {
 		if t.isEligibleFor(p, b) && !p.IsDropped(b) {
 			m.domains.Add(brokersIn, m.rackOf[b], -1)
@@ -223,7 +231,8 @@ func (m *model) firstInfeasible(t *topic) *Infeasible {
 	for i := range t.Partitions {
 		p := &t.Partitions[i]
 		isUsual := !m.hasOwnBounds(p)
-		if p.Frozen || (isUsual && p.RF == checkedRF) {
+		isAlreadyChecked := isUsual && p.RF == checkedRF
+		if p.Frozen || isAlreadyChecked {
 			continue
 		}
 		if broken := m.infeasible(t, p); broken != nil {
@@ -267,17 +276,17 @@ func (m *model) infeasibleBounds(t *topic, rf int, bounds []Bound, brokersIn []i
 	// capacity is the most replicas that each domain can hold, given its brokers and the bounds of
 	// its racks.
 	capacity := make([]int16, len(bounds))
-	var least, inRacks, inSites int
+	var racksNeed, racksCanHold, sitesCanHold int
 	for rack := range int16(m.rackCount) {
 		m.domains.Add(capacity, rack, min(bounds[rack].Max, brokersIn[rack]))
-		least += int(bounds[rack].Min)
-		inRacks += int(capacity[rack])
+		racksNeed += int(bounds[rack].Min)
+		racksCanHold += int(capacity[rack])
 	}
 	for _, s := range m.domains.sites {
 		if need, have := bounds[s.domain].Min, capacity[s.domain]; have < need {
 			return &Infeasible{Rule: RuleSites, Need: int(need), Have: int(have), Domain: s.domain}
 		}
-		inSites += int(min(bounds[s.domain].Max, capacity[s.domain]))
+		sitesCanHold += int(min(bounds[s.domain].Max, capacity[s.domain]))
 	}
 	for rack := range int16(m.rackCount) {
 		if need, have := bounds[rack].Min, brokersIn[rack]; have < need {
@@ -285,12 +294,12 @@ func (m *model) infeasibleBounds(t *topic, rf int, bounds []Bound, brokersIn []i
 		}
 	}
 	switch {
-	case least > rf:
-		return &Infeasible{Rule: t.spreadRule(), Need: least, Have: rf, Domain: none}
-	case inRacks < rf:
-		return &Infeasible{Rule: t.spreadRule(), Need: rf, Have: inRacks, Domain: none}
-	case inSites < rf:
-		return &Infeasible{Rule: RuleSites, Need: rf, Have: inSites, Domain: none}
+	case racksNeed > rf:
+		return &Infeasible{Rule: t.spreadRule(), Need: racksNeed, Have: rf, Domain: none}
+	case racksCanHold < rf:
+		return &Infeasible{Rule: t.spreadRule(), Need: rf, Have: racksCanHold, Domain: none}
+	case sitesCanHold < rf:
+		return &Infeasible{Rule: RuleSites, Need: rf, Have: sitesCanHold, Domain: none}
 	}
 	return nil
 }
@@ -319,7 +328,8 @@ func (m *model) infeasiblePin(t *topic, p *Partition) *Infeasible {
 		if isUnknown || has(p.Pin[:i], b) {
 			continue
 		}
-		if t.isEligibleFor(p, b) || (p.wasOn(b) && m.isExempt(p, b)) {
+		canKeep := p.wasOn(b) && m.isExempt(p, b)
+		if t.isEligibleFor(p, b) || canKeep {
 			usable++
 		}
 	}

@@ -10,7 +10,7 @@ func Solve(in *Problem) *Solution {
 	m.followRules()
 	out := &Solution{Topics: make([]TopicSolution, len(in.Topics)), CopiesBound: m.copiesBound()}
 	unrepaired := m.repairsWithoutSpace()
-	var lists []int16
+	var lists []int16 // The final replica lists of all partitions, indexed by slot.
 	if in.Balance != nil {
 		out.Balance, lists = m.balance()
 	} else {
@@ -79,7 +79,9 @@ func (p *partition) slotsIn(bySlot []int16) []int16 {
 	if len(p.brokers) == 0 {
 		return nil
 	}
-	return bySlot[p.firstSlot:][:len(p.brokers):len(p.brokers)]
+	first := int(p.firstSlot)
+	end := first + len(p.brokers)
+	return bySlot[first:end:end]
 }
 
 // keepsBrokers reports whether a partition stays on the same brokers.
@@ -93,7 +95,8 @@ func (p *partition) keepsList() bool {
 // add records the result for a partition.
 func (s *TopicSolution) add(p *partition, list []int16) {
 	s.Replicas[p.id] = list
-	if p.promotes && !p.balanced && p.keepsBrokers() {
+	onlyPromotes := p.promotes && !p.balanced && p.keepsBrokers()
+	if onlyPromotes {
 		s.Promoted = append(s.Promoted, p.id)
 		return
 	}

@@ -24,7 +24,8 @@ type disk struct {
 	minFree int64
 	// dirs is nil unless the broker has several log dirs.
 	dirs *packing
-	// dirsAboveMinFree is like dirs, without the state.MinFree of each log dir. It is nil if that is 0 or unknown.
+	// dirsAboveMinFree is like dirs, but counts only the free space beyond each log dir's state.MinFree. It is nil
+	// if minFree is 0, or the capacities of the log dirs are unknown.
 	dirsAboveMinFree *packing
 }
 
@@ -55,7 +56,11 @@ func (d *disk) chargeLogDirs(p *Partition, b int16, bytes int64) {
 
 // fits reports whether a further copy fits on the disk, even if it starts after all other copies.
 func (d *disk) fits(size int64, headroom float64) bool {
-	return logdirs.Fits(size, d.freeAtEnd-d.Deleted, headroom) && (d.dirs == nil || d.dirs.fits(size, headroom))
+	freeAfterCopies := d.freeAtEnd - d.Deleted
+	if !logdirs.Fits(size, freeAfterCopies, headroom) {
+		return false
+	}
+	return d.dirs == nil || d.dirs.fits(size, headroom)
 }
 
 // packing says whether the copies to a broker fit into its log dirs.
@@ -65,21 +70,25 @@ type packing struct {
 	// copies has the sizes of the copies, sorted, and copied is their sum.
 	copies []int64
 	copied int64
-	// left has the space of each log dir with the copies, and overflows is set if some fit nowhere. Both are
-	// computed on demand. They are out of date if left is empty.
-	left      []int64
+	// isPacked means that left and overflows are up to date. The method pack computes them on demand.
+	isPacked bool
+	// left has the free space of each log dir with the copies in it.
+	left []int64
+	// overflows means that some copy fits into no log dir.
 	overflows bool
 }
 
 // charge takes the space for broker b's replica of a partition. Negative bytes give the space back.
 func (k *packing) charge(p *Partition, b int16, bytes int64) {
-	k.left = k.left[:0]
-	if i := slices.IndexFunc(p.LogDirs, func(r ReplicaDir) bool { return r.Broker == b }); i >= 0 {
+	k.isPacked = false
+	i := slices.IndexFunc(p.LogDirs, func(r ReplicaDir) bool { return r.Broker == b })
+	if isPresent := i >= 0; isPresent {
 		if dir := p.LogDirs[i].Dir; dir != none {
 			k.free[dir] -= bytes
 		}
 		return
 	}
+	// The replica is a copy, which has no log dir yet.
 	k.copied += bytes
 	at, _ := slices.BinarySearch(k.copies, p.bytes())
 	if bytes > 0 {
@@ -91,32 +100,42 @@ func (k *packing) charge(p *Partition, b int16, bytes int64) {
 
 // fits reports whether all copies fit into the log dirs, together with one more copy of the given size.
 func (k *packing) fits(size int64, headroom float64) bool {
-	largest, total := size, -k.copied
+	largest := size
 	if n := len(k.copies); n > 0 {
 		largest = max(size, k.copies[n-1])
 	}
+	var totalFree int64
 	for _, bytes := range k.free {
-		total += bytes
+		totalFree += bytes
 	}
-	if logdirs.Fits(largest, total/int64(len(k.free)), headroom) {
-		return true // At least one log dir always has the mean free space or more.
+	meanLeft := (totalFree - k.copied) / int64(len(k.free))
+	if logdirs.Fits(largest, meanLeft, headroom) {
+		return true // However the copies are packed, some log dir has at least meanLeft.
 	}
-	if len(k.left) == 0 {
-		k.left, k.overflows = append(k.left, k.free...), false
-		for _, bytes := range slices.Backward(k.copies) {
-			if dir := logdirs.Pack(bytes, k.left, headroom); dir < 0 {
-				k.overflows = true
-				break
-			}
-		}
+	if !k.isPacked {
+		k.pack(headroom)
 	}
 	return !k.overflows && logdirs.Fits(size, slices.Max(k.left), headroom)
+}
+
+// pack puts the copies into the log dirs, the largest first.
+func (k *packing) pack(headroom float64) {
+	k.isPacked = true
+	k.left = append(k.left[:0], k.free...)
+	k.overflows = false
+	for _, bytes := range slices.Backward(k.copies) {
+		if dir := logdirs.Pack(bytes, k.left, headroom); dir < 0 {
+			k.overflows = true
+			return
+		}
+	}
 }
 
 // freeAtPeak returns the space for more copies at the worst moment of the run, minus a reserve.
 // In the worst case, all copies arrive before any replica leaves.
 func (d *disk) freeAtPeak() int64 {
-	reserve := min(d.Capacity/100*peakReservePercent, max(0, d.Free/2))
+	halfOfFree := max(0, d.Free/2)
+	reserve := min(d.Capacity/100*peakReservePercent, halfOfFree)
 	return d.Free - reserve - d.arriving
 }
 
@@ -197,12 +216,15 @@ func (m *model) chargeDisk(p *partition, b int16, bytes int64) {
 
 // pressureAtEnd grades the disk after the plan, with the given number of extra bytes on it.
 func (d *disk) pressureAtEnd(added int64) pressure {
-	switch free := d.freeAtEnd - added; {
-	case d.Disk == nil || free >= state.DiskReserve(d.Capacity):
+	free := d.freeAtEnd - added
+	if d.Disk == nil || free >= state.DiskReserve(d.Capacity) {
 		return plentyOfSpace
-	case free >= max(d.minFree, d.Capacity/100*criticalPercent):
+	}
+	critical := d.Capacity / 100 * criticalPercent
+	switch {
+	case free >= critical && free >= d.minFree:
 		return lowSpace
-	case free >= d.Capacity/100*criticalPercent:
+	case free >= critical:
 		return belowMinFree
 	case free >= 0:
 		return criticalSpace
@@ -238,10 +260,11 @@ func (m *model) pressureWith(p *partition, b int16, when moment) pressure {
 	return d.pressureAtEnd(p.bytes())
 }
 
-// hasSpace reports whether the disk space lets a replica move between two brokers. The replica must
-// fit, and must not go to a disk with a higher pressure than the one that it leaves. A replica that
-// returns to its old broker needs no copy, so it only has to fit. A replica that could stay must also leave
-// state.MinFree on its target.
+// hasSpace reports whether the disk space lets a replica move between two brokers.
+//
+//   - A replica that returns to its old broker needs no copy, so it only has to fit.
+//   - A copy must fit, and its target must not end with a higher pressure than its source has.
+//   - If the replica could stay where it is, its target must also keep state.MinFree.
 func (m *model) hasSpace(p *partition, from, to int16, when moment) bool {
 	if p.wasOn(to) {
 		return m.disks[to].pressureAtEnd(p.bytes()) < full
@@ -254,9 +277,10 @@ func (m *model) hasSpace(p *partition, from, to int16, when moment) bool {
 	return m.disks[from].canGiveTo(target)
 }
 
-// canGiveTo reports whether a replica can go from this disk to one that then has the given pressure.
+// canGiveTo reports whether a replica can go from this disk to one that then has the given pressure. The
+// replica must fit there, and the target's pressure must not exceed that of this disk.
 func (d *disk) canGiveTo(target pressure) bool {
-	return target == plentyOfSpace || (target <= criticalSpace && target <= d.pressureAtEnd(0))
+	return target < fullAtPeak && target <= d.pressureAtEnd(0)
 }
 
 // brokersWithoutSpace returns the brokers that would get more replicas of a topic with
@@ -267,11 +291,12 @@ func (m *model) brokersWithoutSpace(t *topic) []int16 {
 	}
 	counts := make([]int32, len(m.Brokers))
 	t.countReplicas(counts)
-	saving := func(b int16) int64 { return m.marginalTopicSkew(t.replicaTotals, b, counts[b]-1) }
-	fullest := slices.MaxFunc(t.Eligible, func(a, b int16) int { return cmp.Compare(saving(a), saving(b)) })
+	skewOfLast := func(b int16) int64 { return m.marginalTopicSkew(t.replicaTotals, b, counts[b]-1) }
+	mostLoaded := slices.MaxFunc(t.Eligible, func(a, b int16) int { return cmp.Compare(skewOfLast(a), skewOfLast(b)) })
 	var out []int16
 	for _, to := range t.Eligible {
-		if m.skewChange(t.replicaTotals, counts, fullest, to) >= 0 {
+		hasTooFew := m.skewChange(t.replicaTotals, counts, mostLoaded, to) < 0
+		if !hasTooFew {
 			continue
 		}
 		for i := range t.partitions {

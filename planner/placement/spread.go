@@ -20,7 +20,7 @@ type spreader struct {
 	// blockedSeen is the size of flow.blocked when the heads of the queues were cached. If the size
 	// changes, the heads are out of date.
 	blockedSeen int
-	// sources lists the brokers that have a replica for the group that relaxArcs is working on.
+	// sources is the memory for the list that findSources returns.
 	sources []int16
 	// smallest is the topic's smallest partition that can move. If it does not fit on a disk, no other does.
 	smallest *partition
@@ -64,7 +64,7 @@ func (s *spreader) spread(t *topic) bool {
 		// optimal.
 		return byMoves
 	}
-	s.returnBudget = 0
+	s.returnBudget = 0 // The second phase allows no returns.
 	byPaths := s.flow.optimize(s)
 	s.returnBudget = maxReturnTests
 	byReturns := s.flow.optimize(s)
@@ -143,11 +143,13 @@ func (s *spreader) prepare(t *topic) {
 			continue
 		}
 		isSmallestSoFar := s.smallest == nil || p.Size < s.smallest.Size
-		if isSmallestSoFar && (t.mustBeEven || p.arrivals() > 0) {
+		canMove := t.mustBeEven || p.arrivals() > 0
+		if isSmallestSoFar && canMove {
 			s.smallest = p
 		}
 		s.enqueueAll(p)
-		if t.mustBeEven && slices.ContainsFunc(p.Replicas, p.canAdd) {
+		canReturnToOldBroker := t.mustBeEven && slices.ContainsFunc(p.Replicas, p.canAdd)
+		if canReturnToOldBroker {
 			s.markDisplaced(p)
 		}
 	}
@@ -163,7 +165,7 @@ func (p *partition) rankToKeep() int16 {
 	case !t.mustBeEven:
 		return p.bestRank(none)
 	case t.LeaderRequired:
-		return t.LeaderRanks - 1
+		return t.LeaderRanks - 1 // This is the worst rank that the preference names.
 	}
 	return anyRank
 }
@@ -183,7 +185,8 @@ func (s *spreader) updateCosts(b int16) {
 }
 
 // accepts reports whether the second broker can take the partition's replica from the first. The caller
-// must have checked that the rules allow the second broker's group.
+// must have checked that the rules allow the second broker's group. If only disk space prevents the move,
+// accepts also sets the topic's lackedSpace.
 func (s *spreader) accepts(p *partition, from, to int16) bool {
 	if !p.canAdd(to) {
 		return false
@@ -198,7 +201,7 @@ func (s *spreader) accepts(p *partition, from, to int16) bool {
 // fitsAt returns when a replica of the topic must fit on its disk.
 //
 // With EvenReplicas, that is once the plan is applied, and the moves are ordered so that disks do not fill up in
-// between. If it also had to fit at the peak, some moves would be left for the next plan, which should be empty.
+// between. Requiring space at the peak would leave some moves for the next plan, which should be empty.
 func (s *spreader) fitsAt() moment {
 	if s.topic.mustBeEven {
 		return atEnd
@@ -236,7 +239,12 @@ func (s *spreader) isLegal(slot int32) bool {
 		}
 	}
 	s.countByDomain(p, s.inDomain)
-	return slices.EqualFunc(p.bounds, s.inDomain, Bound.Allows) && p.bestRank(none) <= p.neededRank
+	for domain, bound := range p.bounds {
+		if !bound.Allows(s.inDomain[domain]) {
+			return false
+		}
+	}
+	return p.bestRank(none) <= p.neededRank
 }
 
 // relaxArcs offers each broker the cheapest replica that it can take, as an arc of the flow. Most
@@ -249,20 +257,20 @@ func (s *spreader) relaxArcs() {
 		}
 	}
 	for g := range s.topic.groups {
-		from := s.cheapestSource(g)
+		sources, from := s.findSources(g)
 		if from == none {
 			continue
 		}
 		c := s.head(g, from)
 		p := s.partitionAt(c.slot)
 		for _, to := range s.topic.groups[g].brokers {
-			switch {
-			case !s.flow.pathCost(from).plusLess(&c.cost, s.flow.pathCost(to)):
-				// Even the cheapest arc into the group does not improve the path to this broker.
-			case s.accepts(p, from, to):
+			if !s.flow.shortensPath(from, to, &c.cost) {
+				continue // If the cheapest arc into the group does not help this broker, no other arc does.
+			}
+			if s.accepts(p, from, to) {
 				s.flow.relax(from, to, c.slot, &c.cost)
-			default:
-				s.relaxArcsTo(g, to)
+			} else {
+				s.relaxArcsTo(g, sources, to)
 			}
 		}
 	}
@@ -274,10 +282,10 @@ func (s *spreader) relaxArcs() {
 	}
 }
 
-// cheapestSource returns the broker through which a path reaches group g at the lowest cost. It
-// returns none if no broker has a replica for the group. It also sets s.sources.
-func (s *spreader) cheapestSource(g int) int16 {
-	best := int16(none)
+// findSources returns the brokers that have a replica for group g. It also returns the one through which a path
+// reaches the group at the lowest cost, or none. The list is valid until the next call.
+func (s *spreader) findSources(g int) (all []int16, cheapest int16) {
+	cheapest = none
 	var least cost
 	s.sources = s.sources[:0]
 	for _, from := range s.flow.nodes {
@@ -287,25 +295,25 @@ func (s *spreader) cheapestSource(g int) int16 {
 		}
 		s.sources = append(s.sources, from)
 		pathCost := s.flow.pathCost(from)
-		if best == none || pathCost.plusLess(&c.cost, &least) {
-			best = from
+		if cheapest == none || pathCost.plusLess(&c.cost, &least) {
+			cheapest = from
 			least = pathCost.plus(&c.cost)
 		}
 	}
-	return best
+	return s.sources, cheapest
 }
 
 // relaxArcsTo is the slow path of relaxArcs, for a broker that cannot take its group's cheapest
-// replica. From each other broker, it offers the cheapest replica that this broker can take.
-func (s *spreader) relaxArcsTo(g int, to int16) {
-	least := s.pressureWith(s.smallest, to, s.fitsAt())
-	for _, from := range s.sources {
-		if !s.disks[from].canGiveTo(least) {
+// replica. From each of the sources, it offers the cheapest replica that this broker can take.
+func (s *spreader) relaxArcsTo(g int, sources []int16, to int16) {
+	leastPressure := s.pressureWith(s.smallest, to, s.fitsAt())
+	for _, from := range sources {
+		if !s.disks[from].canGiveTo(leastPressure) {
 			s.topic.lackedSpace = true
 			continue
 		}
 		head := s.head(g, from)
-		if from == to || !s.flow.pathCost(from).plusLess(&head.cost, s.flow.pathCost(to)) {
+		if from == to || !s.flow.shortensPath(from, to, &head.cost) {
 			continue
 		}
 		slot := head.slot
@@ -329,11 +337,13 @@ func (s *spreader) relaxReturnArcs(p *partition) {
 		}
 		for i, from := range p.brokers {
 			slot := p.firstSlot + int32(i)
-			if !p.allows(from) || s.flow.blocked[slot] || !s.canMove(p, from, to) || !s.accepts(p, from, to) {
+			mustStay := !p.allows(from) || s.flow.blocked[slot]
+			if mustStay || !s.canMove(p, from, to) || !s.accepts(p, from, to) {
 				continue
 			}
 			arcCost := cost{changeCount: -1}
 			if p.wasOn(from) {
+				// One old replica stays in place of another, which saves no copy.
 				arcCost = cost{disruption: p.disruption(from) - p.disruption(to)}
 			}
 			s.flow.relax(from, to, slot, &arcCost)

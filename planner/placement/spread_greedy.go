@@ -17,7 +17,10 @@ func (s *spreader) moveGreedily() (moved bool) {
 			if move.stale {
 				*move = s.bestMoveTo(g, move.sources)
 			}
-			if move.slot != none && (best == nil || move.cost.less(&best.cost)) {
+			if move.slot == none {
+				continue
+			}
+			if best == nil || move.cost.less(&best.cost) {
 				best = move
 			}
 		}
@@ -72,7 +75,11 @@ func (s *spreader) affects(b int16, g int) bool {
 func (s *spreader) bestMoveTo(g int, sources []int16) groupMove {
 	var best *candidate
 	for _, b := range sources {
-		if c := s.head(g, b); c.slot != none && (best == nil || best.gain.less(&c.gain)) {
+		c := s.head(g, b)
+		if c.slot == none {
+			continue
+		}
+		if best == nil || best.gain.less(&c.gain) {
 			best = c
 		}
 	}
@@ -89,7 +96,7 @@ func (s *spreader) bestMoveTo(g int, sources []int16) groupMove {
 func (s *spreader) emptiestTarget(g int, c *candidate) int16 {
 	p := s.partitionAt(c.slot)
 	best := int16(none)
-	least := &c.gain
+	least := &c.gain // A target must cost less than the source gains.
 	for _, brokers := range rotated(s.topic.groups[g].brokers, c.slot) {
 		for _, b := range brokers {
 			next := &s.flow.nextUnit[b]

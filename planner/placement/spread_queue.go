@@ -28,7 +28,7 @@ type candidate struct {
 }
 
 // queue returns the queue of the replicas that broker b could give to the group with index g.
-func (s *spreader) queue(g int, b int16) *queue { return &s.queues[g*len(s.ofTopic)+int(b)] }
+func (s *spreader) queue(g int, b int16) *queue { return &s.queues[g*len(s.Brokers)+int(b)] }
 
 // resetQueues provides empty queues for the topic, and reuses their memory.
 func (s *spreader) resetQueues() {
@@ -68,11 +68,12 @@ func (s *spreader) enqueue(p *partition, slot int32) {
 // hash of the slot, which puts equal costs in an arbitrary order. Otherwise every broker would give
 // away the same partitions first, and all their replicas would move together.
 func sortKey(c cost, slot int32) uint64 {
-	sizeClass := bits.Len64(uint64(c[copiedBytes]))
-	// These are the lowest bits of the key's fields. The most important field has the highest bits.
-	const changeBit, sizeBit, disruptionBit = 63, 48, 32
-	tie := hash(uint64(slot)) >> (64 - disruptionBit)
-	return uint64(c[changeCount])<<changeBit | uint64(sizeClass)<<sizeBit | uint64(c[disruption])<<disruptionBit | tie
+	sizeClass := uint64(bits.Len64(uint64(c[copiedBytes])))
+	tie := hash(uint64(slot)) >> 32
+	return uint64(c[changeCount])<<63 | // bit 63
+		sizeClass<<48 | // bits 48 to 62
+		uint64(c[disruption])<<32 | // bits 32 to 47
+		tie // bits 0 to 31
 }
 
 // canGive reports whether the replica in a slot is still on the given broker, and the rules let it move to
@@ -167,7 +168,7 @@ func (q *entryHeap) pop() {
 	h = h[:last]
 	for i := 0; ; {
 		least := i
-		for child := 2*i + 1; child <= 2*i+2 && child < last; child++ {
+		for child := 2*i + 1; child <= 2*i+2 && child < len(h); child++ {
 			if h[child].key < h[least].key {
 				least = child
 			}

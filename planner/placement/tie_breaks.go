@@ -56,14 +56,18 @@ func sortHeaviestFirst[T any](items []T, describe func(*T) (weight float64, id i
 		}
 		return cmp.Compare(a.tie, b.tie)
 	})
-	// keys is now a permutation of the items. This loop applies it in place, cycle by cycle.
+	// Position i must now get the item at keys[i].from. Each cycle of such moves starts by setting one item aside.
+	// A finished position gets its own index as from, so that its item does not move again.
 	for start := range keys {
-		displaced, at := items[start], start
-		for keys[at].from != start {
-			from := keys[at].from
-			items[at], keys[at].from = items[from], at
-			at = from
+		setAside := items[start]
+		gap := start
+		for keys[gap].from != start {
+			from := keys[gap].from
+			items[gap] = items[from]
+			keys[gap].from = gap
+			gap = from
 		}
-		items[at], keys[at].from = displaced, at
+		items[gap] = setAside
+		keys[gap].from = gap
 	}
 }
