@@ -23,8 +23,8 @@ const (
 
 // Balance moves replicas between the log dirs of each broker that is not even (see IsEven). A log
 // dir's share of the broker's data is proportional to its capacity, and tolerance is a fraction of
-// that share. The budget is the most bytes that all brokers together can copy. They take turns, so that
-// one broker cannot use up the budget. Call Place on each broker first.
+// that share. The budget is the most bytes that all brokers together can copy. The brokers take turns, so
+// that one of them cannot use up the budget. Call Place on each broker first.
 func Balance(brokers []*Broker, tolerance float64, budget int64) {
 	var uneven []*balancer
 	for _, b := range brokers {
@@ -36,7 +36,8 @@ func Balance(brokers []*Broker, tolerance float64, budget int64) {
 		for improved := true; improved; {
 			improved = false
 			for _, b := range uneven {
-				if b.improve(goal, &budget) {
+				if copied, moved := b.improve(goal, budget); moved {
+					budget -= copied
 					improved = true
 				}
 			}
@@ -100,35 +101,38 @@ func newBalancer(b *Broker) *balancer {
 }
 
 // improve moves one replica from a fuller log dir to an emptier one. At least one of the two must
-// be outside of the tolerance. It subtracts the copied bytes from the budget, and reports whether it found
+// be outside of the tolerance. It returns the bytes that count against the budget, and whether it found
 // such a move.
-func (b *balancer) improve(tolerance float64, budget *int64) bool {
+func (b *balancer) improve(tolerance float64, budget int64) (copied int64, moved bool) {
 	slices.SortStableFunc(b.dirs, func(x, y *Dir) int { return cmp.Compare(y.utilization(), x.utilization()) })
 	for i, from := range b.dirs {
 		for _, to := range slices.Backward(b.dirs[i+1:]) {
 			if !b.isOutside(from, tolerance) && !b.isOutside(to, tolerance) {
 				continue
 			}
-			if at, found := b.pick(from, to, *budget); found {
-				*budget -= b.move(from, at, to)
-				return true
+			if at, found := b.pick(from, to, budget); found {
+				return b.move(from, at, to), true
 			}
 		}
 	}
-	return false
+	return 0, false
 }
 
 // pick chooses a replica to move, and returns its index in movable[from]. It takes the largest
-// replica that takes neither log dir past its share. If there is no such replica, it takes the
+// replica that brings neither log dir past its share. If there is no such replica, it takes the
 // smallest, provided that moving it brings the two log dirs closer together.
 func (b *balancer) pick(from, to *Dir, budget int64) (index int, found bool) {
 	replicas := b.movable[from]
-	// Moving this many bytes would leave both equally full.
-	equalizing := (from.utilization() - to.utilization()) / (1/float64(from.Total) + 1/float64(to.Total))
+	gap := from.utilization() - to.utilization()
+	// Each moved byte narrows the gap from both sides.
+	narrowingPerByte := 1/float64(from.Total) + 1/float64(to.Total)
+	// Moving this many bytes would leave both log dirs equally full.
+	equalizing := gap / narrowingPerByte
 	// A move can exceed that amount by this factor. At a factor of 2, the two log dirs would only
 	// swap their utilization.
 	const overshoot = 1.8
-	most := min(int64(overshoot*equalizing), state.LargestCopy(to.FreeAtEnd(), b.Headroom), b.aboveMinFree(to), budget)
+	space := min(state.LargestCopy(to.FreeAtEnd(), b.Headroom), b.aboveMinFree(to))
+	most := min(int64(overshoot*equalizing), space, budget)
 	surplus := (from.utilization() - b.mean) * float64(from.Total)
 	deficit := (b.mean - to.utilization()) * float64(to.Total)
 	ideal := min(int64(min(surplus, deficit)), most)
@@ -148,9 +152,9 @@ func (b *balancer) move(from *Dir, index int, to *Dir) (cost int64) {
 	b.movable[to] = slices.Insert(b.movable[to], countUpTo(b.movable[to], r.Size), r)
 	r.put(to)
 	switch r.From {
-	case from:
+	case from: // The replica leaves its original log dir.
 		return r.Size
-	case to:
+	case to: // The replica returns.
 		return -r.Size
 	}
 	return 0

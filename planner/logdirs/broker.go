@@ -69,8 +69,8 @@ func (r *Replica) Moves() bool { return r.From != nil && r.To != r.From }
 // arrive before any replica leaves.
 func (d *Dir) Peak() int64 { return d.Used + d.movedToOtherDirs + d.Leaving }
 
-// FreeAtEnd returns the space for further copies once all moves between brokers have ended. It does not count on
-// space that moves between log dirs free, because apply runs those moves without waiting for one another.
+// FreeAtEnd returns the space for further copies once all moves between brokers have ended. A move between log
+// dirs frees no such space, because apply runs those moves without waiting for one another.
 func (d *Dir) FreeAtEnd() int64 { return d.Total - d.Used - d.Reserved - d.movedToOtherDirs }
 
 // FreeAtStart returns the space for copies before the plan's first move, once the moves in flight have ended.
@@ -117,8 +117,9 @@ func (d *Dir) FreeAfterPlan() int64 { return d.FreeAtEnd() + d.movedToOtherDirs 
 // Overfills reports whether the plan makes a log dir noticeably fuller, and leaves it less than state.MinFree.
 func (b *Broker) Overfills(d *Dir) bool {
 	minFree := state.MinFree(d.Total, b.Headroom)
-	growth := d.FreeAtStart() - d.FreeAtEnd() - d.movedToOtherDirs
-	return minFree > 0 && d.FreeAfterPlan() < minFree && growth > state.TinyGrowth(d.Total)
+	endsBelowMinFree := minFree > 0 && d.FreeAfterPlan() < minFree
+	growth := d.FreeAtStart() - d.FreeAfterPlan()
+	return endsBelowMinFree && growth > state.TinyGrowth(d.Total)
 }
 
 // choose returns the best log dir for a copy, or nil if the copy fits into none. It prefers a log
@@ -140,7 +141,8 @@ func (b *Broker) choose(size int64) *Dir {
 		if b.ByShare && d.Total > 0 {
 			return used / float64(d.Total)
 		}
-		return used - float64(d.Total)
+		free := float64(d.Total) - used
+		return -free
 	}
 	keepsMinFree := func(d *Dir) bool { return d.Total == 0 || size <= b.aboveMinFree(d) }
 	for _, dirs := range [][]*Dir{lists.Filter(now, keepsMinFree), now, lists.Filter(later, keepsMinFree), later} {
@@ -157,17 +159,19 @@ func (b *Broker) choose(size int64) *Dir {
 func (b *Broker) Place() (unplaced []*Replica) {
 	slices.SortStableFunc(b.Replicas, func(x, y *Replica) int { return cmp.Compare(y.Size, x.Size) })
 	for _, r := range b.Replicas {
-		if r.To != nil && !r.To.Drains {
+		needsDir := r.To == nil || r.To.Drains
+		if !needsDir {
 			continue
 		}
 		d := b.choose(r.Size)
-		if d == nil || (b.Fixed && r.From != nil) {
+		cannotLeaveDir := b.Fixed && r.From != nil
+		if d == nil || cannotLeaveDir {
 			unplaced = append(unplaced, r)
 			continue
 		}
 		r.put(d)
 		// An empty replica will grow. If it counted as 0 bytes, the same log dir would get all empty
-		// replicas.
+		// replicas. So each replica counts as at least a thousandth of the log dir.
 		expectedSize := max(d.Total, d.Used)/1000 + 1
 		d.expectedGrowth += max(0, expectedSize-r.Size)
 	}
@@ -178,7 +182,8 @@ func (b *Broker) Place() (unplaced []*Replica) {
 // Overfills). It drops only the moves for which canDrop returns true, and returns their replicas. Call Place first.
 func (b *Broker) DropOverfillingMoves(canDrop func(*Replica) bool) (dropped []*Replica) {
 	for _, r := range slices.Backward(b.Replicas) {
-		if r.Moves() && r.Size > 0 && b.Overfills(r.To) && canDrop(r) {
+		copiesData := r.Moves() && r.Size > 0
+		if copiesData && b.Overfills(r.To) && canDrop(r) {
 			r.put(r.From)
 			dropped = append(dropped, r)
 		}
@@ -191,6 +196,7 @@ func (b *Broker) DropOverfillingMoves(canDrop func(*Replica) bool) (dropped []*R
 func (b *Broker) DropMovesWithoutSpace() {
 	moving := lists.Filter(b.Replicas, (*Replica).Moves)
 	targets := lists.Map(moving, func(r *Replica) *Dir { return r.To })
+	// Undo all moves, and then make those again that fit.
 	for _, r := range moving {
 		r.put(r.From)
 	}

@@ -13,7 +13,8 @@ func Fits(size, free int64, headroom float64) bool {
 func Pack(size int64, free []int64, headroom float64) int {
 	best := -1
 	for i, bytes := range free {
-		if Fits(size, bytes, headroom) && (best < 0 || bytes < free[best]) {
+		isFullestSoFar := best < 0 || bytes < free[best]
+		if isFullestSoFar && Fits(size, bytes, headroom) {
 			best = i
 		}
 	}

@@ -40,7 +40,7 @@ func NewLedger(moves []*Move, headroom float64) *Ledger {
 	}
 	for d, queue := range l.queues {
 		slices.SortFunc(queue, func(a, b int) int { return cmp.Compare(moves[a].Turn, moves[b].Turn) })
-		l.release(d, 0)
+		l.grant(d)
 	}
 	return l
 }
@@ -55,17 +55,21 @@ func (l *Ledger) End(move int) (ready []int) {
 	if m == nil || m.BlockedBy != nil {
 		return nil
 	}
+	headroomBytes := state.DiskNeeded(m.Size, l.headroom) - m.Size
 	for _, c := range m.Copies {
-		ready = append(ready, l.release(c.Replica.To, state.DiskNeeded(m.Size, l.headroom)-m.Size)...)
+		l.taken[c.Replica.To] -= headroomBytes
+		ready = append(ready, l.grant(c.Replica.To)...)
 	}
 	for _, freed := range m.Frees {
-		ready = append(ready, l.release(freed.Dir, m.Size)...)
+		l.taken[freed.Dir] -= m.Size
+		ready = append(ready, l.grant(freed.Dir)...)
 	}
 	return ready
 }
 
-func (l *Ledger) release(d *Dir, bytes int64) (ready []int) {
-	l.taken[d] -= bytes
+// grant gives the free space of a log dir to the moves in its queue, until one does not fit. It returns the moves
+// that have now got all of their space.
+func (l *Ledger) grant(d *Dir) (ready []int) {
 	for _, i := range l.queues[d] {
 		size := l.moves[i].Size
 		if d.Total > 0 && !Fits(size, d.FreeAtStart()-l.taken[d], l.headroom) {

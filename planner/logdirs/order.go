@@ -50,15 +50,17 @@ func (b *Broker) IsTight() bool {
 		if r.From != nil {
 			return false // The broker has it already.
 		}
-		freeAtStart := r.To.FreeAtEnd() + r.To.received - r.To.Leaving
-		return !b.fits(r.To.received, r.To, freeAtStart)
+		// Unlike FreeAtStart, this does not count on the moves in flight to free any space.
+		freeNow := r.To.FreeAtEnd() + r.To.received - r.To.Leaving
+		return !b.fits(r.To.received, r.To, freeNow)
 	})
 }
 
 // WaitsForSpace reports whether a copy to the broker cannot start, even by itself, before other replicas have left.
 func (b *Broker) WaitsForSpace() bool {
 	return slices.ContainsFunc(b.Replicas, func(r *Replica) bool {
-		return r.From == nil && r.To != nil && !b.fits(r.Size, r.To, r.To.FreeAtStart())
+		arrives := r.From == nil && r.To != nil
+		return arrives && !b.fits(r.Size, r.To, r.To.FreeAtStart())
 	})
 }
 
@@ -72,7 +74,7 @@ func Order(moves []*Move) {
 		t, found = search(moves, planned, takeAnyDir)
 	}
 	if !found {
-		if packed, found := search(moves, packTightly(t.waiting), waitForPreferred); found {
+		if packed, fits := search(moves, packTightly(t.waiting), waitForPreferred); fits {
 			t = packed
 		}
 	}
@@ -109,21 +111,29 @@ func search(moves []*Move, preferred func(*Replica) *Dir, fallback dirFallback) 
 		if allFit := t.run(moves); allFit {
 			return t, true
 		}
-		first = cmp.Or(first, t)
+		if first == nil {
+			first = t
+		}
+		competesWithBlocked := func(c Copy) bool { return len(t.waiting[c.Broker]) > 0 }
 		for _, m := range t.started {
-			if slices.ContainsFunc(m.Copies, func(c Copy) bool { return len(t.waiting[c.Broker]) > 0 }) {
+			if slices.ContainsFunc(m.Copies, competesWithBlocked) {
 				delays[m]++
 			}
 		}
 		slices.SortStableFunc(moves, func(a, b *Move) int {
-			return cmp.Or(cmp.Compare(b.Urgency, a.Urgency), cmp.Compare(delays[a], delays[b]), cmp.Compare(b.Size, a.Size))
+			return cmp.Or(
+				cmp.Compare(b.Urgency, a.Urgency), // the most urgent first
+				cmp.Compare(delays[a], delays[b]),
+				cmp.Compare(b.Size, a.Size), // the largest first
+			)
 		})
 	}
 	return first, false
 }
 
-// packTightly returns a function that gives each copy's log dir. On the given brokers it chooses them with Pack, as
-// package placement assumes. Packing fits more copies than Place does, but leaves the log dirs less even.
+// packTightly returns a function that gives each copy's log dir. On the brokers that are keys of the map, Pack
+// chooses the log dirs, as package placement assumes. Packing fits more copies than Place does, but leaves the log
+// dirs less even.
 func packTightly(brokers map[*Broker][]*Move) func(*Replica) *Dir {
 	packed := map[*Replica]*Dir{}
 	for b := range brokers {
@@ -197,7 +207,7 @@ func (t *trial) retry(at Location) {
 		if b.fits(m.Size, at.Dir, free) && t.choose(m.copyTo(b)) != nil {
 			t.waiting[b] = slices.Delete(t.waiting[b], i, i+1)
 			t.try(m)
-			t.retry(at)
+			t.retry(at) // Start over, since the free space and the waiting moves have changed.
 			return
 		}
 	}
@@ -221,7 +231,10 @@ func (t *trial) choose(c Copy) (best *Dir) {
 		}
 	}
 	for _, d := range c.Broker.Dirs {
-		if fits(d) && (best == nil || t.free(d) > t.free(best)) {
+		if !fits(d) {
+			continue
+		}
+		if best == nil || t.free(d) > t.free(best) {
 			best = d
 		}
 	}

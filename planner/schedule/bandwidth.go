@@ -64,9 +64,10 @@ func (n *network) share(flows []*Flow, in, out []float64) {
 // shareUnused is one pass of ShareBandwidth. It raises the rate of each flow that has unused
 // bandwidth at both ends.
 func (n *network) shareUnused() {
+	const negligible = 1 // byte per second
 	claims := n.claims[:0]
 	for _, c := range n.claims {
-		if c.sender.unused > 1 && c.receiver.unused > 1 {
+		if c.sender.unused > negligible && c.receiver.unused > negligible {
 			claims = append(claims, c)
 			c.sender.flows++
 			c.receiver.flows++
@@ -77,8 +78,9 @@ func (n *network) shareUnused() {
 	}
 	for _, c := range claims {
 		c.flow.Rate += c.increase
-		*c.sender = link{unused: c.sender.unused - c.increase}
-		*c.receiver = link{unused: c.receiver.unused - c.increase}
+		c.sender.unused -= c.increase
+		c.receiver.unused -= c.increase
+		c.sender.flows, c.receiver.flows = 0, 0 // The next pass counts them again.
 	}
 	n.claims = claims
 }

@@ -38,11 +38,12 @@ func Handovers(moves []*Move, successors func(move int) []int32, brokers int, l 
 	if len(leaving) == 0 {
 		return nil
 	}
-	before := max(t.minSeconds(l.Rate), l.ElectionSeconds(len(leaving)))
-	// A sender that is a bottleneck hands over as many leaders as it can. The moves whose leaders it kept would wait
-	// for the other elections, and could be left for the end.
+	secondsWithout := max(t.minSeconds(l.Rate), l.ElectionSeconds(len(leaving)))
+	// A sender that is a bottleneck hands over as many leaders as it can. If it kept some, their moves would wait
+	// behind the elections of all other moves, and could be left for the end.
 	mostReceived := slices.Max(t.received)
-	isBottleneck := lists.Map(t.sent, func(bytes int64) bool { return float64(bytes) > senderShare*float64(mostReceived) })
+	sendLimit := senderShare * float64(mostReceived)
+	isBottleneck := lists.Map(t.sent, func(bytes int64) bool { return float64(bytes) > sendLimit })
 	slices.SortStableFunc(leaving, func(a, b int) int { return cmp.Compare(moves[b].Bytes, moves[a].Bytes) })
 	for _, i := range leaving {
 		if !isBottleneck[moves[i].Source] {
@@ -52,22 +53,26 @@ func Handovers(moves []*Move, successors func(move int) []int32, brokers int, l 
 			chosen = append(chosen, Handover{Move: i, To: to})
 		}
 	}
-	after := max(t.minSeconds(l.Rate), l.ElectionSeconds(len(chosen)+len(leaving)))
-	if before-after < max(minHandoverGain*before, minHandoverSeconds) {
+	secondsWith := max(t.minSeconds(l.Rate), l.ElectionSeconds(len(chosen)+len(leaving)))
+	saved := secondsWithout - secondsWith
+	if saved < max(minHandoverGain*secondsWithout, minHandoverSeconds) {
 		return nil
 	}
 	return chosen
 }
 
 // handOver adds a move's bytes to the successor with the least to send, and returns that broker. It returns None if
-// that broker would then send as much as the present leader does, and more than any broker receives.
+// the successor would limit the run at least as much as the present leader does.
 func (t traffic) handOver(m *Move, successors []int32, mostReceived int64) int32 {
 	bytes := m.size() * int64(len(m.To))
 	if bytes == 0 || len(successors) == 0 {
 		return None
 	}
 	to := slices.MinFunc(successors, func(a, b int32) int { return cmp.Compare(t.sent[a], t.sent[b]) })
-	if t.sent[to]+bytes >= t.sent[m.Source] && t.sent[to]+bytes > mostReceived {
+	wouldSend := t.sent[to] + bytes
+	isNoBetter := wouldSend >= t.sent[m.Source]
+	limitsRun := wouldSend > mostReceived
+	if isNoBetter && limitsRun {
 		return None
 	}
 	t.sent[m.Source] -= bytes

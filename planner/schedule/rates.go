@@ -1,7 +1,5 @@
 package schedule
 
-import "slices"
-
 // Unthrottled is how many bytes per second a broker is assumed to copy without a throttle. That is
 // about what common disks and a link of 10 Gbit/s can spare while producers write.
 const Unthrottled = 200_000_000
@@ -29,7 +27,10 @@ func trafficOf(moves []*Move, brokers int) traffic {
 // minSeconds returns how long the busiest broker needs under a throttle. No order of the moves can
 // finish sooner.
 func (t traffic) minSeconds(throttle int64) float64 {
-	busiest := slices.Max(slices.Concat(t.received, t.sent, []int64{0}))
+	var busiest int64
+	for b := range t.received {
+		busiest = max(busiest, t.received[b], t.sent[b])
+	}
 	return float64(busiest) / deliveredRate(throttle)
 }
 
@@ -69,7 +70,7 @@ func CopySeconds(bytes, throttle, writeRate int64) float64 {
 // NeededThrottle returns the lowest throttle under which a copy is sure to catch up with producers
 // that write at writeRate. Both are in bytes per second. Apply raises the throttle by writeRate,
 // but Kafka delivers only throttleEfficiency of that sum. The configured throttle must cover the
-// shortfall, and this function doubles it for safety.
+// shortfall, and this function doubles the result for safety.
 func NeededThrottle(writeRate int64) int64 {
 	const margin = 2
 	return int64(margin * float64(writeRate) * (1 - throttleEfficiency) / throttleEfficiency)

@@ -133,7 +133,8 @@ func (t *transfers) add(peer int32, m *Move, isSmall bool) {
 
 func (t *transfers) reserveFor(m *Move) { t.reservedFor = max(t.reservedFor, m.Urgency()) }
 
-// hasExtraSlot reports whether a move is an emergency, and all large copies are less urgent.
+// hasExtraSlot reports whether a move can start in addition to the large copies that the limits allow. It can if it
+// is an emergency, and all of those copies are less urgent.
 func (t *transfers) hasExtraSlot(m *Move) bool {
 	return m.Urgency().IsEmergency() && t.urgency < m.Urgency()
 }
@@ -148,7 +149,9 @@ func (t *transfers) clear() {
 // broker's throttle equally among copies, regardless of how much is written to each partition. A copy
 // whose producers write more than that never catches up.
 func (t *transfers) shareWith(m *Move, rate float64) float64 {
-	return (rate + float64(t.writeRate+m.WriteRate)) / float64(len(t.peers)+1)
+	throttle := rate + float64(t.writeRate+m.WriteRate) // Apply raises the throttle by the producers' rate.
+	copies := len(t.peers) + 1
+	return throttle / float64(copies)
 }
 
 // NewWindow returns a window for a number of brokers, with nothing in flight.
@@ -190,9 +193,7 @@ func (w *Window) Add(m *Move) {
 // either its sender or its receiver busy for the whole run.
 func (w *Window) Start(waiting []*Move) (chosen []int) {
 	for first := 0; first < len(waiting); {
-		alike := waiting[first:]
-		urgency := alike[0].Urgency()
-		alike = alike[:sort.Search(len(alike), func(i int) bool { return alike[i].Urgency() != urgency })]
+		alike := mostUrgent(waiting[first:])
 		started := w.startAlike(alike)
 		for _, i := range started {
 			chosen = append(chosen, first+i)
@@ -203,6 +204,13 @@ func (w *Window) Start(waiting []*Move) (chosen []int) {
 		}
 	}
 	return chosen
+}
+
+// mostUrgent returns the moves that are as urgent as the first one. The list must be sorted by urgency.
+func mostUrgent(moves []*Move) []*Move {
+	urgency := moves[0].Urgency()
+	end := sort.Search(len(moves), func(i int) bool { return moves[i].Urgency() != urgency })
+	return moves[:end]
 }
 
 // reserveBrokers reserves the brokers of the moves that have not started. It skips moves that would miss the deadline.
@@ -227,20 +235,24 @@ func (w *Window) reserveBrokers(moves []*Move, started []int) {
 // as keep it busy. More copies would only share the same rate, and would occupy senders that other
 // brokers are waiting for.
 func (w *Window) startAlike(waiting []*Move) (chosen []int) {
-	open, isEmergency := w.withFreeSlots(waiting), waiting[0].Urgency().IsEmergency()
+	open := w.withFreeSlots(waiting)
+	isEmergency := waiting[0].Urgency().IsEmergency()
 	// isBusy caches the brokers that are not underused.
 	isBusy := make([]bool, len(w.in))
 	isUnderused := func(b int32) bool {
-		isBusy[b] = isBusy[b] || !w.isUnderused(b)
+		if !isBusy[b] {
+			isBusy[b] = !w.isUnderused(b)
+		}
 		return !isBusy[b]
 	}
+	const alreadyStarted = -1
 	for _, needsCopy := range []func(int32) bool{w.isIdle, isUnderused} {
 		for at, i := range open {
 			isFull := w.partitions >= w.Partitions
 			if isFull && !isEmergency {
 				return chosen
 			}
-			if i == None {
+			if i == alreadyStarted {
 				continue
 			}
 			m := waiting[i]
@@ -249,7 +261,7 @@ func (w *Window) startAlike(waiting []*Move) (chosen []int) {
 			getsSlot := getsUsualSlot || (isEmergency && w.getsExtraSlot(m))
 			if getsSlot && w.fits(m) {
 				w.Add(m)
-				open[at] = None
+				open[at] = alreadyStarted
 				chosen = append(chosen, i)
 				for _, b := range w.receiversOf(m.Source) {
 					isBusy[b] = false // The sender now has less bandwidth for each receiver.
@@ -263,15 +275,18 @@ func (w *Window) startAlike(waiting []*Move) (chosen []int) {
 // withFreeSlots returns the indexes of the waiting moves, except for the large moves that PerBroker rules out. The
 // moves must have the same urgency. In a large plan, this quick test avoids the slower checks for most moves.
 func (w *Window) withFreeSlots(waiting []*Move) []int {
-	isEmergency, slots := waiting[0].Urgency().IsEmergency(), max(w.PerBroker, 1)
+	isEmergency := waiting[0].Urgency().IsEmergency()
+	slots := max(w.PerBroker, 1)
 	w.open = w.open[:0]
 	for i, m := range waiting {
-		isTaken := m.Source != None && w.out[m.Source].largeCopies >= slots
+		lacksSlot := m.Source != None && w.out[m.Source].largeCopies >= slots
 		for _, b := range m.To {
-			isTaken = isTaken || w.in[b].largeCopies >= slots
+			lacksSlot = lacksSlot || w.in[b].largeCopies >= slots
 		}
 		// PerBroker does not hold back an emergency, a move without copies, or a copy that may be small.
-		if !isTaken || isEmergency || len(m.To) == 0 || m.Bytes <= w.bytesPerRound(m.To[0]) {
+		mustWaitIfLarge := lacksSlot && !isEmergency && len(m.To) > 0
+		isRuledOut := mustWaitIfLarge && m.Bytes > w.bytesPerRound(m.To[0])
+		if !isRuledOut {
 			w.open = append(w.open, i)
 		}
 	}
@@ -296,7 +311,8 @@ func (w *Window) roundSeconds() float64 {
 
 func (w *Window) bytesPerRound(b int32) int64 { return int64(w.rate(b) * w.roundSeconds()) }
 
-// getsExtraSlot reports whether an emergency can take the extra slot of all its receivers.
+// getsExtraSlot reports whether an emergency can take the extra slot of all its receivers (see
+// [Urgency.IsEmergency]).
 func (w *Window) getsExtraSlot(m *Move) bool {
 	isTaken := func(b int32) bool { return w.in[b].reservedFor >= m.Urgency() }
 	return len(m.To) > 0 && !slices.ContainsFunc(m.To, isTaken)
@@ -329,7 +345,8 @@ func (w *Window) isSmall(m *Move) bool {
 			return false
 		}
 	}
-	return m.Source == None || w.out[m.Source].smallBytes+bytes*int64(len(m.To)) <= w.bytesPerRound(m.Source)
+	sent := bytes * int64(len(m.To))
+	return m.Source == None || w.out[m.Source].smallBytes+sent <= w.bytesPerRound(m.Source)
 }
 
 // fitsBrokerLimits reports whether the sender and all receivers can take a large move.
@@ -351,7 +368,8 @@ func (w *Window) fitsBrokerLimits(m *Move) bool {
 		if w.waitsForSingleCopy(b, t) || starvesCopy {
 			return false
 		}
-		return t.largeCopies+copies <= w.PerBroker && t.bytes+int64(copies)*m.size() <= w.Bytes
+		addedBytes := int64(copies) * m.size()
+		return t.largeCopies+copies <= w.PerBroker && t.bytes+addedBytes <= w.Bytes
 	}
 	for _, b := range m.To {
 		if !canTake(b, &w.in[b], 1) {
@@ -378,14 +396,17 @@ func (w *Window) EndsWithin(m *Move, seconds float64) bool {
 	isLate := func(t *transfers, copies int, rate float64) bool {
 		others := t.bytes
 		if m.Urgency().IsEmergency() {
+			// All copies get the same rate, so no other copy gets more bytes than this one before this one ends.
 			others = min(others, int64(len(t.peers))*m.size())
 		}
-		return float64(others+int64(copies)*m.size())/rate > seconds
+		own := int64(copies) * m.size()
+		return float64(others+own)/rate > seconds
 	}
 	if m.Source != None && isLate(&w.out[m.Source], len(m.To), w.expectedRate(w.SendRates, m.Source)) {
 		return false
 	}
-	return !slices.ContainsFunc(m.To, func(b int32) bool { return isLate(&w.in[b], 1, w.expectedRate(w.ReceiveRates, b)) })
+	receivesLate := func(b int32) bool { return isLate(&w.in[b], 1, w.expectedRate(w.ReceiveRates, b)) }
+	return !slices.ContainsFunc(m.To, receivesLate)
 }
 
 // MeasuredAfter is how long a broker must have copied before its measured rate is reliable. A throttle lets bytes
@@ -393,18 +414,22 @@ func (w *Window) EndsWithin(m *Move, seconds float64) bool {
 const MeasuredAfter = 30 * time.Second
 
 // UncertainBytes returns the size of a copy that may miss the deadline because no rate is measured yet, and 0 for any
-// other move. Such a copy would end too late at a tenth of the throttle, and takes longer than the measurement. Start
-// such copies after the others, the smallest first, so that little is left running if the links are slow. Repairs keep
-// their order.
+// other move. Start such copies after the others, the smallest first, so that little is left running if the links are
+// slow. The result is also 0 for repairs and emergencies, which keep their order.
 func (w *Window) UncertainBytes(m *Move) int64 {
+	// The links may be this many times slower than the throttle.
 	const slowdown = 10
-	if w.Seconds <= 0 || len(m.To) == 0 || m.Urgency() >= LacksRedundancy {
+	hasDeadline := w.Seconds > 0
+	if !hasDeadline || len(m.To) == 0 || m.Urgency() >= LacksRedundancy {
 		return 0
 	}
 	if isMeasured := w.ReceiveRates != nil && w.ReceiveRates[m.To[0]] > 0; isMeasured {
 		return 0
 	}
-	if float64(m.size())/w.rate(m.To[0]) <= max(w.Seconds/slowdown, MeasuredAfter.Seconds()) {
+	seconds := float64(m.size()) / w.rate(m.To[0])
+	endsInTimeIfSlow := seconds <= w.Seconds/slowdown
+	endsBeforeMeasurement := seconds <= MeasuredAfter.Seconds()
+	if endsInTimeIfSlow || endsBeforeMeasurement {
 		return 0
 	}
 	return m.size()
@@ -417,7 +442,8 @@ func (w *Window) awaitsMeasurement(m *Move) bool {
 		return false
 	}
 	isReceiving := func(b int32) bool { return w.in[b].largeCopies > 0 }
-	return slices.ContainsFunc(m.To, isReceiving) || (m.Source != None && w.out[m.Source].largeCopies > 0)
+	isSending := m.Source != None && w.out[m.Source].largeCopies > 0
+	return isSending || slices.ContainsFunc(m.To, isReceiving)
 }
 
 // expectedRate returns the lower of the throttle and a broker's measured rate, in bytes per second. It is

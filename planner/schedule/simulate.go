@@ -51,9 +51,11 @@ func (s *simulator) run() Simulation {
 	for waiting := len(s.moves); waiting > 0 || len(s.active) > 0; {
 		started := s.startMoves()
 		waiting -= started
+		moreMayStart := s.seesNewMoves || len(s.active) == 0
+		if started > 0 && moreMayStart {
+			continue // Try those moves before any time passes.
+		}
 		switch {
-		case started > 0 && (s.seesNewMoves || len(s.active) == 0):
-			// More moves can start before any time passes.
 		case len(s.active) > 0:
 			s.advance()
 		case s.leaderChanges > 0: // Nothing runs, so wait until leaders can change again.
@@ -71,8 +73,8 @@ const (
 	// With more moves, the queues share candidatesPerRound, but each gets at least minLookahead.
 	candidatesPerRound = 100
 	minLookahead       = 5
-	// These set simulator.slack for plans with more than maxExactMoves. The slack grows above 20,000 moves, which adds
-	// about 2 % to the estimate and halves the time to compute it.
+	// These set simulator.slack for plans with more than maxExactMoves. Beyond 20,000 moves, the slack starts to
+	// grow. That adds about 2 % to the estimate, and halves the time to compute it.
 	minSlack, maxSlack, slackPerMove = 0.06, 0.15, 3e-6
 	// smallestConsidered is how many moves at the back of each queue are considered.
 	smallestConsidered = 2
@@ -197,13 +199,14 @@ func (s *simulator) queueOf(m *Move) *[]int {
 // memory. Each round reads the front of all queues, and would otherwise spend most of its time on
 // cache misses.
 func (s *simulator) compactInMemory(moves []*Move, queue []int) {
-	copies := make([]Move, len(queue))
+	compact := make([]Move, len(queue))
 	receivers := make([]int32, 0, 2*len(queue))
 	for at, i := range queue {
-		copies[at] = *moves[i]
+		compact[at] = *moves[i]
+		first := len(receivers)
 		receivers = append(receivers, moves[i].To...)
-		copies[at].To = receivers[len(receivers)-len(moves[i].To):]
-		s.moves[i] = &copies[at]
+		compact[at].To = receivers[first:]
+		s.moves[i] = &compact[at]
 	}
 }
 
@@ -247,8 +250,9 @@ func (s *simulator) refreshWindow() {
 // ends returns the parts of a queue that are considered in a round. The front has the next moves. The back
 // has the smallest, which can start out of turn.
 func (s *simulator) ends(queue []int) (front, back []int) {
-	n := min(s.lookahead, len(queue))
-	return queue[:n], queue[max(n, len(queue)-smallestConsidered):]
+	frontEnd := min(s.lookahead, len(queue))
+	backStart := max(frontEnd, len(queue)-smallestConsidered)
+	return queue[:frontEnd], queue[backStart:]
 }
 
 // considerEnds makes the moves at the ends of a queue candidates, or lets them wait for disk space.
@@ -256,11 +260,12 @@ func (s *simulator) considerEnds(queue []int) {
 	front, back := s.ends(queue)
 	for _, end := range [][]int{front, back} {
 		for _, i := range end {
-			switch {
-			case s.stages[i] != inQueue: // The move was considered before.
-			case s.disks.HasSpace(i) || s.moves[i].turn() == 0:
+			if s.stages[i] != inQueue {
+				continue // The move was considered before.
+			}
+			if s.disks.HasSpace(i) || s.moves[i].turn() == 0 {
 				s.addCandidate(i)
-			default:
+			} else {
 				s.stages[i] = lacksSpace
 			}
 		}
@@ -286,7 +291,8 @@ func (s *simulator) dequeueStarted(queue *[]int) {
 	if hasMiddle && isEndUsedUp {
 		s.seesNewMoves = true
 	}
-	// DeleteFunc has left a gap after each end. Cut off the one at the back, and close the other by shifting the front.
+	// The queue is now [frontLeft, gap, middle, backLeft, gap]. Cut off the last gap, and close the first gap by
+	// shifting frontLeft up to the middle.
 	startedInFront, startedInBack := len(front)-len(frontLeft), len(back)-len(backLeft)
 	*queue = (*queue)[startedInFront : len(*queue)-startedInBack]
 	copy(*queue, frontLeft)
@@ -335,8 +341,9 @@ func (s *simulator) shareBandwidth() {
 		s.flows = append(s.flows, &c.Flow)
 	}
 	s.network.share(s.flows, s.in, s.out)
+	isThrottled := s.window.Rate > 0
 	for c := range s.activeCopies {
-		c.Rate = max(1, catchUpRate(c.Rate, c.writeRate, s.window.Rate > 0))
+		c.Rate = max(1, catchUpRate(c.Rate, c.writeRate, isThrottled))
 	}
 }
 
@@ -347,12 +354,14 @@ func (s *simulator) advance() {
 	const millisecond = 0.001
 	s.shareBandwidth()
 	step := math.Inf(1)
-	if s.leaderChanges > 0 && s.leaderChanges >= s.window.Leaders {
+	leaderChangesAreUsedUp := s.leaderChanges > 0 && s.leaderChanges >= s.window.Leaders
+	if leaderChangesAreUsedUp {
 		step = s.intervalEnd - s.Seconds
 	}
 	for _, m := range s.active {
+		slackBytes := s.slack * float64(m.size())
 		for _, c := range m.copies {
-			step = min(step, (c.remaining+s.slack*float64(m.size()))/c.Rate)
+			step = min(step, (c.remaining+slackBytes)/c.Rate)
 		}
 	}
 	step = max(step, millisecond)

@@ -8,7 +8,7 @@ import "cmp"
 //  2. Partitions that refuse writes get replicas, the smallest first.
 //  3. Disks that would fill during the run are relieved, the soonest first.
 //  4. Partitions that lack redundancy get replicas, those with the fewest first.
-//  5. Moves run if another change, such as adding partitions, waits for them.
+//  5. Moves that hold up another change, such as adding partitions, come next.
 //  6. The rest of drains, rules and balance follows.
 //
 // Item 1 copies no data. It is a step of its own (plans.Demote), whose leader changes come before those of any move.
@@ -34,7 +34,7 @@ type Need struct {
 	Unwritable bool
 	// DiskFullIn is set if the move frees space on a filling disk. It is the time in seconds until that disk is full.
 	DiskFullIn int64
-	// Awaited means that another change of the topic cannot start before its moves have ended.
+	// Awaited means that another change of the topic cannot start before the topic's moves have ended.
 	Awaited bool
 }
 
@@ -57,7 +57,7 @@ func (n *Need) Urgency() Urgency {
 }
 
 // IsEmergency reports whether a move must not wait behind a less urgent copy, which can take hours. Each
-// broker has one extra slot for such a move, and starts no less urgent large copy while it runs.
+// broker has one extra slot for such a move, and starts no less urgent large copy while that move runs.
 func (u Urgency) IsEmergency() bool { return u >= DiskFills }
 
 // Compare sorts moves in the order in which they start.
