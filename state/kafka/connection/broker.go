@@ -59,9 +59,9 @@ type Broker struct {
 	mu sync.Mutex
 	// changed is closed and replaced whenever a connection is opened, is released or fails.
 	changed chan struct{}
-	// The field idle has the unused connections, the most recently used last. The field busy counts
-	// those in use.
+	// idle has the unused connections, the most recently used last.
 	idle []*conn
+	// busy counts the connections in use.
 	busy int
 	// versions is nil until the broker has answered.
 	versions   Versions
@@ -159,7 +159,7 @@ func (b *Broker) Read(ctx context.Context, req kmsg.Request, timeout time.Durati
 			return nil, state.ErrClosedOnRequest
 		case closes < closesToRefuse:
 			b.closeIdle() // If the broker has restarted, the idle connections are broken, too.
-		case wasClosed && req.Key() != kmsg.Metadata.Int16(): // confirmRefusal itself sends Metadata.
+		case wasClosed && req.Key() != kmsg.Metadata.Int16(): // confirmRefusal reads Metadata, so it would recurse.
 			return nil, b.confirmRefusal(ctx, req, timeout)
 		default:
 			return nil, err
@@ -252,12 +252,12 @@ func (b *Broker) exchange(
 		return nil, err
 	}
 	defer context.AfterFunc(b.lifetime, c.close)()
-	keepOpen := context.AfterFunc(ctx, c.close)
+	cancelClose := context.AfterFunc(ctx, c.close)
 	// If a quota has muted the connection, wait until the mute ends. That takes maxMute at most.
 	time.Sleep(time.Until(c.idleSince))
 	c.socket.timeout = timeout
 	resp, err := c.roundTrip(req)
-	isStillOpen := keepOpen()
+	isStillOpen := cancelClose()
 	if isStillOpen && err == nil {
 		return resp, nil
 	}
@@ -296,7 +296,7 @@ func (b *Broker) probeIfQuiet(c *conn, sent time.Time) error {
 	if b.silent && quiet >= b.dialer.Timeout {
 		return b.failure
 	}
-	if min(quiet, time.Since(sent)) >= probeAfter {
+	if quiet >= probeAfter && time.Since(sent) >= probeAfter {
 		b.startConnecting()
 	}
 	return nil
@@ -325,16 +325,13 @@ func (b *Broker) Probe() {
 func (b *Broker) acquire(ctx context.Context) (*conn, error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	for earlier := b.attempts; ; {
-		for len(b.idle) > 0 && time.Since(b.idle[0].idleSince) > maxIdleTime {
-			b.idle[0].close()
-			b.idle = b.idle[1:]
-		}
-		hasFailed := b.failure != nil && b.attempts > earlier
+	attemptsBefore := b.attempts
+	for {
+		b.closeExpired()
+		failedMeanwhile := b.failure != nil && b.attempts > attemptsBefore
 		hasEnded := ctx.Err() != nil || b.lifetime.Err() != nil
 		hasNoConnection := b.busy+len(b.idle) == 0
-		isUnreachable := b.silent || (hasFailed && hasNoConnection)
-		last := len(b.idle) - 1
+		isUnreachable := b.silent || (failedMeanwhile && hasNoConnection)
 		switch {
 		case isUnreachable:
 			return nil, b.unlessStopped(ctx, b.failure)
@@ -342,12 +339,13 @@ func (b *Broker) acquire(ctx context.Context) (*conn, error) {
 			return nil, b.unlessStopped(ctx, b.failure)
 		case hasEnded:
 			return nil, b.unlessStopped(ctx, b.noAnswer(state.CauseTimeout, errNoAnswerInTime))
-		case last >= 0:
+		case len(b.idle) > 0:
+			last := len(b.idle) - 1
 			c := b.idle[last]
 			b.idle = b.idle[:last]
 			b.busy++
 			return c, nil
-		case !hasFailed && b.busy < maxConnections:
+		case !failedMeanwhile && b.busy < maxConnections:
 			b.startConnecting()
 		}
 		changed := b.changed
@@ -358,6 +356,14 @@ func (b *Broker) acquire(ctx context.Context) (*conn, error) {
 		case <-b.lifetime.Done():
 		}
 		b.mu.Lock()
+	}
+}
+
+// closeExpired closes the connections that have been idle for longer than maxIdleTime. b.mu must be locked.
+func (b *Broker) closeExpired() {
+	for len(b.idle) > 0 && time.Since(b.idle[0].idleSince) > maxIdleTime {
+		b.idle[0].close()
+		b.idle = b.idle[1:]
 	}
 }
 
@@ -397,7 +403,9 @@ func (b *Broker) keep(c *conn, mute time.Duration) {
 	if mute > 0 {
 		b.mutedAt = time.Now()
 	}
-	if mute > maxMute || len(b.idle)+b.busy >= maxConnections || b.lifetime.Err() != nil {
+	isPoolFull := len(b.idle)+b.busy >= maxConnections
+	isClientClosed := b.lifetime.Err() != nil
+	if mute > maxMute || isPoolFull || isClientClosed {
 		c.close()
 		return
 	}
@@ -455,7 +463,8 @@ func (b *Broker) connect() (silent bool) {
 	}
 	b.failure = err
 	tookLong := time.Since(began) >= min(probeAfter, b.dialer.Timeout)
-	b.silent = err != nil && tookLong && !b.lastAnswerAt.After(began)
+	answeredMeanwhile := b.lastAnswerAt.After(began)
+	b.silent = err != nil && tookLong && !answeredMeanwhile
 	b.connecting = b.silent // startConnecting tries a silent broker again.
 	if err == nil {
 		b.keep(c, 0)
@@ -471,12 +480,13 @@ func (b *Broker) Dial(ctx context.Context, timeout time.Duration) (net.Conn, err
 	}
 	// If the broker is slow, a probe finds out whether it is silent. Later requests then fail at
 	// once.
-	defer time.AfterFunc(probeAfter, b.Probe).Stop()
+	probeTimer := time.AfterFunc(probeAfter, b.Probe)
+	defer probeTimer.Stop()
 	c, err := b.open(ctx, timeout)
 	if err != nil {
 		return nil, err
 	}
-	c.socket.timeout = 0
+	c.socket.timeout = 0 // From here on, kafka-go sets the deadlines.
 	return c.stream, c.socket.SetDeadline(time.Time{})
 }
 
@@ -511,15 +521,14 @@ func (b *Broker) noAnswer(cause state.Cause, why error) *state.NoAnswerError {
 	return &state.NoAnswerError{Broker: b.ID, Address: b.Address, Cause: cause, Err: why}
 }
 
-// unlessStopped returns why ballast itself has ended a request: Close was called, ctx was
-// cancelled, or the broker is silent. In any other case, including an expired deadline of ctx, it
-// returns err.
+// unlessStopped returns err, unless ballast itself has stopped the request. It then returns the reason: Close was
+// called, the broker turned out to be silent, or ctx was cancelled. An expired deadline of ctx is not such a reason.
 func (b *Broker) unlessStopped(ctx context.Context, err error) error {
 	cause := context.Cause(ctx)
 	switch {
 	case b.lifetime.Err() != nil:
 		return ErrClientClosed
-	case errors.As(cause, new(*state.NoAnswerError)):
+	case errors.As(cause, new(*state.NoAnswerError)): // exchangeUnlessSilent has cancelled ctx.
 		return cause
 	case errors.Is(ctx.Err(), context.Canceled):
 		return ctx.Err()

@@ -104,8 +104,8 @@ func versionsRequest() *kmsg.ApiVersionsRequest {
 	return req
 }
 
-// readVersions asks the broker which requests it supports. If req itself is too new, it asks again
-// in the version that the broker names (KIP-511).
+// readVersions asks the broker which requests it supports. If the version of req is too new for the broker,
+// readVersions asks again in the version that the broker names (KIP-511).
 func (c *conn) readVersions(req *kmsg.ApiVersionsRequest) error {
 	answer, err := c.roundTrip(req)
 	if err != nil {
@@ -145,7 +145,8 @@ func (c *conn) roundTrip(req kmsg.Request) (kmsg.Response, error) {
 	if req.Key() == kmsg.ApiVersions.Int16() {
 		// The header of an ApiVersions answer never has tagged fields. If the broker refuses the
 		// request's version, it encodes the answer in version 0.
-		if peek := body; peek.Int16() == kerr.UnsupportedVersion.Code {
+		peek := body // Reading the error code from a copy leaves it in body.
+		if peek.Int16() == kerr.UnsupportedVersion.Code {
 			resp.SetVersion(0)
 		}
 	} else if req.IsFlexible() {

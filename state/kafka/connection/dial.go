@@ -51,7 +51,8 @@ func (b *Broker) open(ctx context.Context, timeout time.Duration) (*conn, error)
 	if b.clusterID != "" {
 		req.ClusterID, req.NodeID = &b.clusterID, int32(b.ID)
 	} else {
-		req.Version = min(req.Version, 3) // Later versions add nothing else, and cost a round trip on older brokers.
+		// Without these ids, a later version gains nothing, and costs a round trip on older brokers.
+		req.Version = min(req.Version, 3)
 	}
 	c, err := b.openWith(ctx, req, timeout)
 	// Some hosted services close the connection if the version of ApiVersions is too new for them.

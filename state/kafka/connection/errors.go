@@ -72,6 +72,8 @@ func (d *Dialer) explainTLS(ctx context.Context, err error) (state.Cause, error)
 // explainSASL returns why authentication failed, and what to do.
 func (d *Dialer) explainSASL(ctx context.Context, err error) (state.Cause, error) {
 	authFailed := errors.Is(err, kafka.SASLAuthenticationFailed)
+	gotNoValidAnswer := errors.Is(err, io.EOF) || errors.Is(err, io.ErrNoProgress)
+	hasKafkaCode := errors.As(err, new(kafka.Error))
 	var denied *DeniedError
 	var noLogin *loginError
 	s := d.SASL
@@ -80,9 +82,9 @@ func (d *Dialer) explainSASL(ctx context.Context, err error) (state.Cause, error
 		err = denied
 	case errors.As(err, &noLogin):
 		err = noLogin
-	case d.TLS == nil && (errors.Is(err, io.EOF) || errors.Is(err, io.ErrNoProgress)):
+	case d.TLS == nil && gotNoValidAnswer:
 		err = errors.New("this listener probably needs TLS: add a tls block")
-	case !errors.As(err, new(kafka.Error)):
+	case !hasKafkaCode:
 		return d.explainFirstExchange(ctx, err, d.Timeout)
 	case errors.Is(err, kafka.IllegalSASLState):
 		err = errors.New("this listener does not use SASL: remove the sasl block, or use the port with SASL")
@@ -139,13 +141,13 @@ func explainExchange(ctx context.Context, err error, timeout time.Duration) (sta
 
 // ExplainFailure turns an error of kafka-go into a short one for the user. Nil stays nil.
 func ExplainFailure(ctx context.Context, err error) error {
-	noAnswer, ok := errors.AsType[*state.NoAnswerError](err)
+	noAnswer, isNoAnswer := errors.AsType[*state.NoAnswerError](err)
 	switch {
 	case err == nil:
 		return nil
 	case errors.Is(ctx.Err(), context.Canceled):
 		return ctx.Err()
-	case ok:
+	case isNoAnswer:
 		return noAnswer
 	case isTimeout(err):
 		return errNoAnswerInTime

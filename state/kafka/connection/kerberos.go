@@ -73,7 +73,8 @@ func (k *Kerberos) start(ctx context.Context, s *kerberosSession) error {
 	if k.client != nil && k.requestTicket(ctx, s) == nil {
 		return nil
 	}
-	if k.loginErr == nil || time.Now().After(k.retryAt) {
+	loginJustFailed := k.loginErr != nil && !time.Now().After(k.retryAt)
+	if !loginJustFailed {
 		k.loginErr = k.logIn()
 		k.retryAt = time.Now().Add(loginRetryDelay)
 	}

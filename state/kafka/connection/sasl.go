@@ -127,7 +127,8 @@ func (b bearer) Start(ctx context.Context) (sasl.StateMachine, []byte, error) {
 	if err != nil {
 		return nil, nil, &loginError{"a token", err}
 	}
-	fields := []string{"n,,", "auth=Bearer " + token}
+	const gs2Header = "n,," // no channel binding, and no authorization id
+	fields := []string{gs2Header, "auth=Bearer " + token}
 	for _, name := range slices.Sorted(maps.Keys(b.extensions)) {
 		fields = append(fields, name+"="+b.extensions[name])
 	}

@@ -82,7 +82,9 @@ func (k Kerberos) clientFromKeytab(conf *krb5Conf) (*client.Client, error) {
 		if !k.matches(entryName, entry.Principal.Realm) {
 			continue
 		}
-		if name != "" && (name != entryName || realm != entry.Principal.Realm) {
+		isFirstMatch := name == ""
+		isSamePrincipal := name == entryName && realm == entry.Principal.Realm
+		if !isFirstMatch && !isSamePrincipal {
 			return nil, invalid(setting, "has keys of several principals. Set principal to one of them, as NAME@REALM")
 		}
 		name, realm = entryName, entry.Principal.Realm
@@ -142,7 +144,7 @@ func (p *settings) kerberos(login *settings) (*connection.SASL, error) {
 		UseCache:  login.isTrue("useTicketCache"),
 		Cache:     Input{Setting: jaasConfig + " option ticketCache", File: login.values["ticketCache"]},
 	}
-	if !otherCacheType.MatchString(k.Cache.File) {
+	if !nonFileCache.MatchString(k.Cache.File) {
 		k.Cache.File = p.path(strings.TrimPrefix(k.Cache.File, "FILE:"))
 	}
 	if login.isTrue("useKeyTab") {

@@ -83,29 +83,31 @@ func (c *krb5Conf) read(path string, depth int) error {
 	if err != nil {
 		return err
 	}
-	var open []string // The section, and then the names of the open braces.
+	// scope says where the current line is. Inside "EXAMPLE.COM = {" below [realms], it is [realms EXAMPLE.COM].
+	var scope []string
 	for i, line := range strings.Split(strings.TrimPrefix(string(content), "\ufeff"), "\n") {
 		line = strings.TrimSpace(comment.ReplaceAllString(line, ""))
-		name, value, isRelation := strings.Cut(line, "=")
+		name, value, isAssignment := strings.Cut(line, "=")
 		name, value = strings.TrimSpace(name), strings.TrimSpace(value)
 		include := includeLine.FindStringSubmatch(line)
 		switch {
 		case line == "" || line == "{": // A brace on its own line belongs to the "NAME =" before it.
 		case include != nil:
-			if err := c.include(include[1], include[2], depth+1); err != nil {
+			directive, target := include[1], include[2]
+			if err := c.include(directive, target, depth+1); err != nil {
 				return err
 			}
 		case sectionLine.MatchString(line):
-			open = sectionLine.FindStringSubmatch(line)[1:]
-		case len(open) == 0: // Like kinit, ignore the text before the first section.
-		case strings.HasPrefix(line, "}") && len(open) > 1:
-			open = open[:len(open)-1]
-		case !isRelation:
+			scope = []string{sectionLine.FindStringSubmatch(line)[1]}
+		case len(scope) == 0: // Like kinit, ignore the text before the first section.
+		case strings.HasPrefix(line, "}") && len(scope) > 1:
+			scope = scope[:len(scope)-1]
+		case !isAssignment:
 			return invalid(setting, "is invalid in line %d. Write [SECTION], or NAME = VALUE below one", i+1)
 		case value == "{" || value == "":
-			open = append(open, name)
+			scope = append(scope, name)
 		default:
-			c.set(open, name, strings.Trim(value, `"*`))
+			c.set(scope, name, strings.Trim(value, `"*`))
 		}
 	}
 	return nil
@@ -133,15 +135,15 @@ func (c *krb5Conf) include(directive, path string, depth int) error {
 }
 
 // set records a value if a login needs it.
-func (c *krb5Conf) set(open []string, name, value string) {
-	switch section := open[0]; {
-	case section == "libdefaults" && len(open) == 1:
+func (c *krb5Conf) set(scope []string, name, value string) {
+	switch section := scope[0]; {
+	case section == "libdefaults" && len(scope) == 1:
 		c.defaults[name] = cmp.Or(c.defaults[name], value)
 	case section == "domain_realm":
 		domain := strings.ToLower(name)
 		c.DomainRealm[domain] = cmp.Or(c.DomainRealm[domain], value)
-	case section == "realms" && len(open) == 2 && name == "kdc":
-		c.addKDC(open[1], value)
+	case section == "realms" && len(scope) == 2 && name == "kdc":
+		c.addKDC(scope[1], value)
 	}
 }
 

@@ -53,13 +53,13 @@ func TokenFile(setting, path string) TokenSource {
 }
 
 // tokenSource returns the TokenSource that the sasl.oauthbearer.* properties describe. The argument
-// has the options in sasl.jaas.config, which apply if a property is not set.
+// login has the options in sasl.jaas.config, which apply if a property is not set.
 func (p *settings) tokenSource(login *settings) (TokenSource, error) {
 	endpoint, err := url.Parse(p.values[oauthEndpoint])
 	if err == nil && endpoint.Scheme == "file" {
 		return TokenFile(oauthEndpoint, cmp.Or(endpoint.Path, endpoint.Opaque)), nil
 	}
-	if err != nil || (endpoint.Scheme != "https" && endpoint.Scheme != "http") {
+	if err != nil || !isHTTP(endpoint) {
 		return nil, invalid(oauthEndpoint, "must be an https, http or file URL for OAUTHBEARER")
 	}
 	c := &oauthClient{
@@ -87,6 +87,8 @@ func (p *settings) tokenSource(login *settings) (TokenSource, error) {
 	return c.tokenSource(login)
 }
 
+func isHTTP(u *url.URL) bool { return u.Scheme == "https" || u.Scheme == "http" }
+
 // tokenSource sets up the proxy and TLS for the token endpoint, and returns the client as a
 // TokenSource. It takes the ssl.* options from the given login options.
 func (c *oauthClient) tokenSource(login *settings) (_ TokenSource, err error) {
@@ -100,7 +102,7 @@ func (c *oauthClient) tokenSource(login *settings) (_ TokenSource, err error) {
 	return c.token, nil
 }
 
-// oauthClient gets tokens with a secret or an assertion, and keeps each until it expires.
+// oauthClient gets tokens with a secret or an assertion, and reuses a token until it expires.
 type oauthClient struct {
 	// setting is the name of the setting that has the endpoint's URL. Errors use it.
 	setting   string
@@ -108,14 +110,15 @@ type oauthClient struct {
 	urlEncode bool
 	// assertion returns a signed JSON Web Token that replaces the secret. It can be nil.
 	assertion TokenSource
-	// assertionIsGrant sends the assertion as the grant (RFC 7523, section 2.1). Otherwise it
-	// authenticates the client (section 2.2).
+	// assertionIsGrant sends the assertion as the grant (RFC 7523, section 2.1). If it is false, the
+	// assertion authenticates the client (section 2.2).
 	assertionIsGrant bool
 	transport        http.Transport
 	last             atomic.Pointer[oauth2.Token]
 }
 
 func (c *oauthClient) token(ctx context.Context) (string, error) {
+	// A token without an expiry is not reused, since Valid would accept it forever.
 	if last := c.last.Load(); last.Valid() && !last.Expiry.IsZero() {
 		return last.AccessToken, nil
 	}

@@ -35,7 +35,7 @@ func decodePEM(content []byte) (store, error) {
 		body := strings.Join(strings.Fields(block[2]), "")
 		der, err := base64.StdEncoding.DecodeString(body)
 		switch {
-		case strings.Contains(body, "DEK-Info"):
+		case strings.Contains(body, "DEK-Info"): // This header marks OpenSSL's old encryption.
 			return s, errOldEncryption
 		case err != nil:
 			return s, errDamaged
@@ -116,11 +116,11 @@ type derivation struct {
 // SHA-1. The argument purpose says whether the bytes are for the key or for the initialization
 // vector.
 func (d derivation) derive(password string, purpose byte, size int) []byte {
-	var wide []byte
+	var utf16Password []byte
 	for _, unit := range utf16.Encode([]rune(password + "\x00")) {
-		wide = binary.BigEndian.AppendUint16(wide, unit)
+		utf16Password = binary.BigEndian.AppendUint16(utf16Password, unit)
 	}
-	input := slices.Concat(fillBlocks(d.Salt), fillBlocks(wide))
+	input := slices.Concat(fillBlocks(d.Salt), fillBlocks(utf16Password))
 	var derived []byte
 	for len(derived) < size {
 		sum := sha1.Sum(slices.Concat(fillBlocks([]byte{purpose}), input))

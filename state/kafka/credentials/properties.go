@@ -198,7 +198,10 @@ func (p *settings) isTrue(name string) bool { return strings.EqualFold(p.values[
 // path finds the file that a value names. A relative path starts at the working directory, as it
 // does for Kafka's tools. If no file is there, it starts at the directory of the properties file.
 func (p *settings) path(file string) string {
-	if _, err := os.Stat(file); err != nil && file != "" && !filepath.IsAbs(file) {
+	if file == "" || filepath.IsAbs(file) {
+		return file
+	}
+	if _, err := os.Stat(file); err != nil {
 		return filepath.Join(p.dir, file)
 	}
 	return file

@@ -35,11 +35,11 @@ func (p *settings) expand(name string) (failure error) {
 	p.isExpanded[name] = true
 	p.values[name] = strings.TrimSpace(reference.ReplaceAllStringFunc(p.values[name], func(text string) string {
 		parts := reference.FindStringSubmatch(text)
-		provider := parts[1]
+		provider, file, key := parts[1], parts[2], parts[3]
 		if builtInProviders[provider] == "" && !slices.Contains(p.list("config.providers"), provider) {
 			return text
 		}
-		value, err := p.lookUp(name, provider, p.path(parts[2]), parts[3])
+		value, err := p.lookUp(name, provider, p.path(file), key)
 		failure = cmp.Or(failure, err)
 		return value
 	}))

@@ -131,16 +131,17 @@ var (
 
 // loginOptions returns the options in sasl.jaas.config.
 func (p *settings) loginOptions(mechanism string) (*settings, error) {
-	module := jaasModule.FindStringSubmatch(p.values[jaasConfig])
-	if module == nil {
+	match := jaasModule.FindStringSubmatch(p.values[jaasConfig])
+	if match == nil {
 		return nil, invalid(jaasConfig, `is missing or invalid. Write it as: MODULE required NAME="VALUE" …;`)
 	}
-	if !knownModule.MatchString(module[1]) {
+	module, options := match[1], match[2]
+	if !knownModule.MatchString(module) {
 		return nil, invalid(jaasConfig, "has the login module %s, which ballast does not support. "+
-			"Use Kafka's own module for %s", module[1], mechanism)
+			"Use Kafka's own module for %s", module, mechanism)
 	}
 	login := &settings{values: map[string]string{}, dir: p.dir}
-	for _, option := range jaasOption.FindAllStringSubmatch(module[2], -1) {
+	for _, option := range jaasOption.FindAllStringSubmatch(options, -1) {
 		login.values[option[1]] = unquote(option[2])
 	}
 	isExtension := func(name string) bool {
@@ -154,22 +155,29 @@ func (p *settings) loginOptions(mechanism string) (*settings, error) {
 
 // supportedOptions returns the login options that ballast supports for a mechanism, in the same format as supportedTLS.
 func (p *settings) supportedOptions(mechanism string) map[string][]string {
-	switch {
-	case mechanism == connection.GSSAPI:
+	switch mechanism {
+	case connection.GSSAPI:
 		return supportedKerberos
-	case mechanism == connection.AWSMSKIAM:
+	case connection.AWSMSKIAM:
 		// awsStsRegion is accepted and ignored, since every region of STS gives the same credentials.
 		return map[string][]string{
 			"awsProfileName": nil, "awsRoleArn": nil, "awsRoleSessionName": nil, "awsRoleExternalId": nil, "awsStsRegion": nil,
 		}
-	case mechanism != connection.OAuthBearer:
+	case connection.OAuthBearer:
+		if p.usesStrimzi() {
+			return supportedStrimzi()
+		}
+		supported := map[string][]string{"clientId": nil, "clientSecret": nil, "scope": nil}
+		maps.Copy(supported, supportedTLS) // These configure TLS for the token endpoint.
+		return supported
+	default: // PLAIN and SCRAM
 		return map[string][]string{"username": nil, "password": nil, "serviceName": nil}
-	case p.usesStrimzi():
-		return supportedStrimzi()
 	}
-	supported := map[string][]string{"clientId": nil, "clientSecret": nil, "scope": nil}
-	maps.Copy(supported, supportedTLS) // These configure TLS for the token endpoint.
-	return supported
+}
+
+// controlEscapes has the escapes that stand for a control character. Any other escape only loses its backslash.
+var controlEscapes = map[string]string{
+	`\a`: "\a", `\b`: "\b", `\f`: "\f", `\n`: "\n", `\r`: "\r", `\t`: "\t", `\v`: "\v",
 }
 
 // unquote returns the value of an option as Java's StreamTokenizer does.
@@ -178,8 +186,8 @@ func unquote(value string) string {
 		return value
 	}
 	return jaasEscape.ReplaceAllStringFunc(value[1:len(value)-1], func(escape string) string {
-		if i := strings.IndexByte("abfnrtv", escape[1]); i >= 0 {
-			return "\a\b\f\n\r\t\v"[i : i+1]
+		if control, ok := controlEscapes[escape]; ok {
+			return control
 		}
 		return escape[1:]
 	})

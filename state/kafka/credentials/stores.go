@@ -129,10 +129,10 @@ func decodeJKS(content []byte, password Password) (store, error) {
 		}
 		if chain, err := jks.GetPrivateKeyEntryCertificateChain(alias); err == nil {
 			encoded = append(encoded, chain...)
-			s.keys = append(s.keys, func(own Password) (crypto.PrivateKey, error) {
-				entry, err := jks.GetPrivateKeyEntry(alias, []byte(cmp.Or(own.Text, password.Text)))
+			s.keys = append(s.keys, func(keyPassword Password) (crypto.PrivateKey, error) {
+				entry, err := jks.GetPrivateKeyEntry(alias, []byte(cmp.Or(keyPassword.Text, password.Text)))
 				if err != nil {
-					return nil, own.decryptionError()
+					return nil, keyPassword.decryptionError()
 				}
 				return parseKey(entry.PrivateKey)
 			})

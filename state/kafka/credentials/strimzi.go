@@ -45,34 +45,34 @@ func supportedStrimzi() map[string][]string {
 // strimziTokenSource returns the TokenSource that the options of Strimzi's handler describe. It
 // reads a token file, returns a fixed token, or gets tokens with client credentials.
 func strimziTokenSource(login *settings) (TokenSource, error) {
-	own := &settings{values: map[string]string{}, dir: login.dir}
+	unprefixed := &settings{values: map[string]string{}, dir: login.dir}
 	for name, value := range login.values {
-		own.values[strings.TrimPrefix(name, strimziPrefix)] = value
+		unprefixed.values[strings.TrimPrefix(name, strimziPrefix)] = value
 	}
-	if path := own.values["access.token.location"]; path != "" {
-		return TokenFile("oauth.access.token.location", own.path(path)), nil
+	if path := unprefixed.values["access.token.location"]; path != "" {
+		return TokenFile("oauth.access.token.location", unprefixed.path(path)), nil
 	}
-	if token := own.values["access.token"]; token != "" {
+	if token := unprefixed.values["access.token"]; token != "" {
 		return func(context.Context) (string, error) { return token, nil }, nil
 	}
 	endpoint, err := url.Parse(login.values[strimziEndpoint])
-	if err != nil || (endpoint.Scheme != "https" && endpoint.Scheme != "http") {
+	if err != nil || !isHTTP(endpoint) {
 		return nil, invalid(jaasConfig, "needs an https or http URL as %s, or oauth.access.token", strimziEndpoint)
 	}
 	c := &oauthClient{setting: strimziEndpoint, config: clientcredentials.Config{
 		TokenURL:     endpoint.String(),
-		ClientID:     own.values["client.id"],
-		ClientSecret: own.values["client.secret"],
-		Scopes:       strings.Fields(own.values["scope"]),
+		ClientID:     unprefixed.values["client.id"],
+		ClientSecret: unprefixed.values["client.secret"],
+		Scopes:       strings.Fields(unprefixed.values["scope"]),
 		AuthStyle:    oauth2.AuthStyleInHeader,
 	}}
-	if file := own.values["client.assertion.location"]; file != "" {
-		c.assertion = TokenFile("oauth.client.assertion.location", own.path(file))
+	if file := unprefixed.values["client.assertion.location"]; file != "" {
+		c.assertion = TokenFile("oauth.client.assertion.location", unprefixed.path(file))
 	} else if c.config.ClientID == "" || c.config.ClientSecret == "" {
 		return nil, invalid(jaasConfig, `needs oauth.client.id="…" and oauth.client.secret="…" for Strimzi's handler`)
 	}
-	if audience := own.values["audience"]; audience != "" {
+	if audience := unprefixed.values["audience"]; audience != "" {
 		c.config.EndpointParams = url.Values{"audience": {audience}}
 	}
-	return c.tokenSource(own)
+	return c.tokenSource(unprefixed)
 }

@@ -16,8 +16,8 @@ import (
 
 // This file reads the Kerberos tickets that kinit has stored.
 
-// otherCacheType matches the names of ticket caches that are not one file.
-var otherCacheType = regexp.MustCompile(`^(KCM|KEYRING|DIR|API|MEMORY|MSLSA):`)
+// nonFileCache matches the names of ticket caches that are not one file.
+var nonFileCache = regexp.MustCompile(`^(KCM|KEYRING|DIR|API|MEMORY|MSLSA):`)
 
 // readCache returns the content of the ticket cache, and the name that errors use for it.
 func (k Kerberos) readCache(conf *krb5Conf) (content []byte, setting string, err error) {
@@ -29,7 +29,7 @@ func (k Kerberos) readCache(conf *krb5Conf) (content []byte, setting string, err
 		name = strings.NewReplacer("%{uid}", uid, "%{euid}", uid, "%{USERID}", uid, "%{TEMP}", os.TempDir()).Replace(name)
 	}
 	const advice = "Run `export KRB5CCNAME=FILE:$HOME/.krb5cc; kinit`, or use a keytab"
-	if other := otherCacheType.FindStringSubmatch(name); other != nil {
+	if other := nonFileCache.FindStringSubmatch(name); other != nil {
 		return nil, setting, invalid(setting, "has the type %s, but ballast reads only files. %s", other[1], advice)
 	}
 	path := strings.TrimPrefix(name, "FILE:")
@@ -70,8 +70,8 @@ func (k Kerberos) clientFromCache(conf *krb5Conf) (*client.Client, error) {
 }
 
 // isCompleteCache reports whether all counts and lengths in a cache fit into the file. gokrb5 allocates memory based on
-// these counts, so a damaged count could exhaust it. The layout is version 3 or 4 of MIT's "Credential cache file
-// format".
+// these counts, so a damaged count could use up all memory. The layout is version 3 or 4 of MIT's "Credential cache
+// file format".
 func isCompleteCache(content []byte) bool {
 	r := &cacheReader{content}
 	const version3, version4 = 0x0503, 0x0504
@@ -118,7 +118,7 @@ func (r *cacheReader) skipCredential(keyTypeBytes int) bool {
 		r.skipFields(2, 0) // two tickets, without a type
 }
 
-// skipFields skips fields that each have a type of typeBytes, a length and data.
+// skipFields skips count fields. Each field consists of a type, which is typeBytes long, a length and the data.
 func (r *cacheReader) skipFields(count uint32, typeBytes int) bool {
 	for range count {
 		var length uint32
@@ -130,11 +130,14 @@ func (r *cacheReader) skipFields(count uint32, typeBytes int) bool {
 }
 
 func (r *cacheReader) skipList() bool {
+	const typeBytes = 2
 	var count uint32
-	return r.ReadUint32(&count) && r.skipFields(count, 2)
+	return r.ReadUint32(&count) && r.skipFields(count, typeBytes)
 }
 
 func (r *cacheReader) skipPrincipal() bool {
 	var nameType, components uint32
-	return r.ReadUint32(&nameType) && r.ReadUint32(&components) && r.skipFields(1, 0) && r.skipFields(components, 0)
+	return r.ReadUint32(&nameType) && r.ReadUint32(&components) &&
+		r.skipFields(1, 0) && // the realm
+		r.skipFields(components, 0) // the parts of the name
 }
