@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"ballast/internal/lists"
 	"ballast/state"
 	"ballast/state/kafka/connection"
 )
@@ -78,10 +79,11 @@ var numberedUser = regexp.MustCompile(`^User:[0-9]+$`)
 
 func isNumbered(acl state.ACL) bool { return numberedUser.MatchString(acl.Principal) }
 
-// withNames merges the two answers of a cluster that numbers its principals. The first is sorted
-// and has the numbers, and the second has the names. The answers do not say which number belongs to
-// which name. So withNames compares rules, that is, ACLs without their principals. It drops the
-// numbered ACLs of a rule only if the rule has at least as many new names as numbers.
+// withNames replaces the numbered principals in acls, which is sorted, with the names in a second answer.
+//
+// The answers do not say which number belongs to which name. So withNames counts the principals of each rule. A rule is
+// an ACL without its principal, such as "allow Read on topic orders". If a rule has two numbers and gains two names,
+// the numbers are dropped. If it gains only one name, both numbers stay next to that name.
 func withNames(acls, named []state.ACL) []state.ACL {
 	rule := func(acl state.ACL) state.ACL {
 		acl.Principal = ""
@@ -92,16 +94,16 @@ func withNames(acls, named []state.ACL) []state.ACL {
 	}
 	named = slices.DeleteFunc(state.SortedACLs(named), func(acl state.ACL) bool { return acl.Principal == state.AnyUser })
 	added := state.ACLsWithout(named, acls)
-	// For each rule, this map holds the count of its new names minus the count of its numbered principals.
-	spareNames := map[state.ACL]int{}
-	for _, acl := range added {
-		spareNames[rule(acl)]++
+	numbered := lists.Filter(state.ACLsWithout(acls, named), isNumbered)
+	countByRule := func(list []state.ACL) map[state.ACL]int {
+		counts := map[state.ACL]int{}
+		for _, acl := range list {
+			counts[rule(acl)]++
+		}
+		return counts
 	}
-	numbers := slices.DeleteFunc(state.ACLsWithout(acls, named), func(acl state.ACL) bool { return !isNumbered(acl) })
-	for _, acl := range numbers {
-		spareNames[rule(acl)]--
-	}
-	replaced := slices.DeleteFunc(numbers, func(acl state.ACL) bool { return spareNames[rule(acl)] < 0 })
+	names, numbers := countByRule(added), countByRule(numbered)
+	replaced := lists.Filter(numbered, func(acl state.ACL) bool { return names[rule(acl)] >= numbers[rule(acl)] })
 	return state.SortedACLs(state.ACLsWithout(acls, replaced), added)
 }
 
@@ -213,7 +215,10 @@ func sendDeleteACLs(ctx context.Context, to requester, acls []state.ACL) (map[st
 // match other ACLs.
 func checkACL(acl state.ACL) error {
 	encoded := encodeACL(acl)
-	if encoded.ResourceType <= kmsg.ACLResourceTypeAny || encoded.Operation <= kmsg.ACLOperationAny {
+	hasResourceType := encoded.ResourceType != kmsg.ACLResourceTypeUnknown &&
+		encoded.ResourceType != kmsg.ACLResourceTypeAny
+	hasOperation := encoded.Operation != kmsg.ACLOperationUnknown && encoded.Operation != kmsg.ACLOperationAny
+	if !hasResourceType || !hasOperation {
 		return invalidRequest("%s is not a valid ACL", acl)
 	}
 	return nil
@@ -249,7 +254,7 @@ func (c *Client) Principals(ctx context.Context) []string {
 		token, _ := s.Token(ctx) // Without a token, the name stays unknown.
 		names = []string{connection.TokenSubject(token)}
 	case s != nil && s.Mechanism == connection.GSSAPI:
-		// The default of sasl.kerberos.principal.to.local.rules keeps only the first part.
+		// The default of sasl.kerberos.principal.to.local.rules shortens NAME/HOST@REALM to NAME.
 		full := s.Kerberos.Principal
 		names = []string{full[:strings.IndexAny(full, "/@")], full}
 	case s != nil:

@@ -19,7 +19,7 @@ type AddressError struct {
 	Failures []state.Unread
 
 	// Snapshot has what could be read through the bootstrap address. It is nil if addresses lead to
-	// the wrong brokers, since it would then show one broker's data as another's.
+	// the wrong brokers, since one broker's data would then appear under another broker's id.
 	Snapshot *state.Snapshot
 }
 
@@ -41,6 +41,7 @@ func (c *Client) checkAddresses(ctx context.Context, s *state.Snapshot) error {
 	failures := make([]state.Unread, len(live))
 	inParallel(len(live), func(i int) {
 		name := fmt.Sprint(live[i].ID)
+		// Each broker is asked for its own log dirs, so that read shows whether its address works.
 		failures[i], _ = s.FindUnread(state.PartLogDirs, name)
 		if err := c.checkIdentity(ctx, s, live, &live[i]); err != nil {
 			failures[i] = state.NewUnread(state.PartLogDirs, name, err)

@@ -35,14 +35,16 @@ func (c *Client) agreedTopics(ctx context.Context, moves []state.OngoingReassign
 			return s, err
 		}
 		place := firstDifference(s, other, moves)
+		if place == "" {
+			return s, nil
+		}
 		// If leaders change all the time, no two answers are ever equal. A stale broker would
 		// differ in the same place each time, so accept the answer once the brokers have differed
 		// in three different places.
-		keepsChanging := len(differedAt) >= 2 && !differedAt[place]
-		if place == "" || keepsChanging {
+		differedAt[place] = true
+		if len(differedAt) >= 3 {
 			return s, nil
 		}
-		differedAt[place] = true
 		if took := time.Since(began); took > agreementTimeout {
 			reason := fmt.Sprintf("for %.0f s it and another broker have shown different metadata of %s: one of them is behind",
 				took.Seconds(), place)
@@ -106,12 +108,12 @@ func (c *Client) topicsFromTwo(
 				return nil, 0, nil, a.err
 			case a.err != nil:
 				askNext()
-			case first != nil:
-				return first, from, a.snapshot, nil
-			default:
+			case first == nil:
 				first = a.snapshot
 				from = a.id
 				tooSlow = time.Tick(max(slowBrokerTimeout, 2*time.Since(began)))
+			default:
+				return first, from, a.snapshot, nil
 			}
 		case <-tooSlow:
 			hasAskedThird := pending > 1
@@ -181,7 +183,7 @@ func (c *Client) AwaitAgreement(ctx context.Context, topics []string) {
 	}
 }
 
-// partitionsAgree reports whether all live brokers show the same partitions. It skips those that
+// partitionsAgree reports whether all live brokers show the same partitions. It skips brokers that
 // cannot be reached.
 func (c *Client) partitionsAgree(ctx context.Context, topics []string) bool {
 	live, _, err := c.liveBrokers(ctx)
@@ -191,7 +193,8 @@ func (c *Client) partitionsAgree(ctx context.Context, topics []string) bool {
 	shown := make([]*state.Snapshot, len(live))
 	errs := make([]error, len(live))
 	inParallel(len(live), func(i int) { shown[i], errs[i] = c.topicsFrom(ctx, live[i], topics) })
-	if slices.ContainsFunc(errs, func(err error) bool { return err != nil && !state.CauseOf(err).IsConnectionFailure() }) {
+	failedThoughReachable := func(err error) bool { return err != nil && !state.CauseOf(err).IsConnectionFailure() }
+	if slices.ContainsFunc(errs, failedThoughReachable) {
 		return false
 	}
 	shown = slices.DeleteFunc(shown, func(s *state.Snapshot) bool { return s == nil })
@@ -248,7 +251,7 @@ func firstDifference(a, b *state.Snapshot, moves []state.OngoingReassignment) st
 
 func topicDifference(a, b *state.Topic, moving map[state.TopicPartition]bool) string {
 	if a.Name != b.Name || a.ID != b.ID || len(a.Partitions) != len(b.Partitions) {
-		// Both lists are sorted, so the smaller name is the one that the other list lacks.
+		// Topics are compared in sorted order. So if the names differ, one broker lacks the topic with the smaller name.
 		return fmt.Sprintf("topic %q", min(a.Name, b.Name))
 	}
 	for i := range a.Partitions {

@@ -44,12 +44,15 @@ func (d *directory) update(m *kmsg.MetadataResponse) {
 	for _, listed := range m.Brokers {
 		id := state.BrokerID(listed.NodeID)
 		b := d.byID[id]
-		// A broker that is listed again starts afresh, so that its old failure does not make requests fail at once.
-		isBack := b != nil && !slices.Contains(d.live, b) && b.Health() == connection.Failing
-		if b == nil || b.Address != addressOf(listed) || isBack {
-			if b != nil {
-				b.Close()
-			}
+		hasNewAddress := b != nil && b.Address != addressOf(listed)
+		isBack := b != nil && !slices.Contains(d.live, b)
+		// A failure from the time when the broker was down would make new requests fail at once.
+		hasOldFailure := isBack && b.Health() == connection.Failing
+		if hasNewAddress || hasOldFailure {
+			b.Close()
+			b = nil
+		}
+		if b == nil {
 			b = d.dialer.NewBroker(id, addressOf(listed), d.clusterID)
 			b.Probe()
 			d.byID[id] = b
@@ -91,7 +94,8 @@ func (d *directory) withID(id state.BrokerID) *connection.Broker {
 func (d *directory) ranked() []*connection.Broker {
 	live := d.alive()
 	byHealth := map[connection.Health][]*connection.Broker{}
-	for _, b := range append(pick(live, rand.Perm(len(live))), d.bootstrap) {
+	shuffled := pick(live, rand.Perm(len(live)))
+	for _, b := range append(shuffled, d.bootstrap) {
 		health := b.Health()
 		byHealth[health] = append(byHealth[health], b)
 	}
@@ -103,8 +107,8 @@ func (d *directory) rankedAlive() []*connection.Broker {
 	return slices.DeleteFunc(d.ranked(), func(b *connection.Broker) bool { return b == d.bootstrap })
 }
 
-// checkOutage probes a second broker if the slow one hangs. If several brokers hang a second later, it probes all
-// brokers, so that their timeouts run in parallel.
+// checkOutage finds out whether a slow broker is the only one that hangs, by probing one other broker. If several
+// brokers hang one second later, checkOutage probes all brokers, so that their timeouts run in parallel.
 func (d *directory) checkOutage(slow *connection.Broker) {
 	if !slow.Hangs() {
 		return

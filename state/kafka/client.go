@@ -58,7 +58,7 @@ type Client struct {
 	controllerLimit atomic.Int64
 	// controllerMissedAt is when a read has last found no controller, in Unix nanoseconds.
 	controllerMissedAt atomic.Int64
-	// zooKeeperProbe has the request of checkZooKeeper that is in progress.
+	// zooKeeperProbe lets all calls of checkZooKeeper share one request.
 	zooKeeperProbe singleflight.Group
 }
 
@@ -177,8 +177,8 @@ func (c *Client) supports(key int16) bool {
 // Kafka 3.7, and so did version 10 of Produce (KIP-951).
 func (c *Client) capsMinISR() bool { return c.versions[kmsg.Produce.Int16()].MaxVersion >= 10 }
 
-// dialResponsive returns a dial function for kafka-go. It fails at once for a broker that is known
-// to be silent, and after the timeout for one that hangs.
+// dialResponsive returns a dial function for kafka-go. That function fails at once if the broker is
+// already known to be silent. Otherwise it fails if the broker does not answer within the timeout.
 func (c *Client) dialResponsive(timeout time.Duration) connection.DialFunc {
 	return func(ctx context.Context, _, address string) (net.Conn, error) {
 		b := c.brokers.find(func(b *connection.Broker) bool { return b.Address == address })

@@ -28,12 +28,12 @@ func (c *Client) Configs(
 	values := make([]map[string]state.ConfigValue, len(resources))
 	errs := make([]error, len(resources))
 	failures := make([]error, len(batches))
-	inParallel(len(batches), func(n int) {
-		indexes := batches[n]
+	inParallel(len(batches), func(batch int) {
+		indexes := batches[batch]
 		broker := brokerOf(resources[indexes[0]])
 		results, err := describeConfigs(ctx, c.readFrom(broker), pick(resources, indexes), keys)
 		if broker == anyBroker {
-			failures[n] = err
+			failures[batch] = err
 		}
 		for _, i := range indexes {
 			errs[i] = err
@@ -72,14 +72,15 @@ func (c *Client) ConfigsFrom(
 		found, err := describeConfigs(ctx, c.readFrom(id), batch, keys)
 		cancel()
 		if err != nil {
-			found = slices.Repeat([]configResult{{err: err}}, len(resources)-len(values))
+			for range len(resources) - len(values) {
+				values = append(values, nil)
+				errs = append(errs, err)
+			}
+			break
 		}
 		for _, f := range found {
 			values = append(values, f.values)
 			errs = append(errs, f.err)
-		}
-		if err != nil {
-			break
 		}
 	}
 	return values, errs
@@ -144,6 +145,7 @@ func valuesOf(list []kmsg.DescribeConfigsResponseResourceConfig) map[string]stat
 	for i := range list {
 		if v := list[i].Value; v != nil {
 			value := state.ConfigValue{Value: unique.Make(*v).Value(), Source: sourceOf(&list[i])}
+			// A read-only value cannot be changed or deleted, so it does not count as an override of the topic.
 			if value.Source == state.SourceTopic && list[i].ReadOnly {
 				value.Source, value.Fixed = state.SourceStatic, true
 			}
@@ -211,10 +213,12 @@ func checkConfigChanges(alter state.AlterConfigs) error {
 	return nil
 }
 
+// weighConfigChanges returns the weight for a batchWriter: 1 per change, and more for a long value.
 func weighConfigChanges(alter state.AlterConfigs) int {
+	const bytesPerWeight = 100
 	weight := 0
 	for _, change := range alter.Changes {
-		weight += 1 + len(orEmpty(change.Value))/100
+		weight += 1 + len(orEmpty(change.Value))/bytesPerWeight
 	}
 	return weight
 }

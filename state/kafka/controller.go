@@ -22,8 +22,8 @@ import (
 // controller still lists the moves, but every request for a topic's configs hangs.
 
 // LimitWaitForController sets how long reads wait for the controller before they fail with state.ErrNoController.
-// Within that time they try again, so that a restart or a failover is no error. With 0, which is the default, reads
-// wait as long as for a slow broker, and try again only for a few seconds.
+// Within that time they try again, so that a restart or a failover is no error. The default limit is 0. A read then
+// waits for an answer as long as any other read does, and tries again only for a few seconds.
 func (c *Client) LimitWaitForController(limit time.Duration) { c.controllerLimit.Store(int64(limit)) }
 
 // CheckController returns state.ErrNoController if the cluster has no working controller. It returns nil if that cannot
@@ -68,30 +68,31 @@ type deadControllerError struct{ error }
 
 func (e deadControllerError) Unwrap() []error { return []error{e.error, kerr.NotController} }
 
-// controllerChanges are the errors of a controller that is gone or has moved.
-var controllerChanges = []error{kerr.NotController, kerr.RequestTimedOut}
+// failoverErrors are the errors that brokers return while the controller is down or has just moved.
+var failoverErrors = []error{kerr.NotController, kerr.RequestTimedOut}
 
 // awaitController runs a read for the controller as LimitWaitForController describes.
 func (c *Client) awaitController(ctx context.Context, read func(context.Context) error) error {
 	limit := time.Duration(c.controllerLimit.Load())
 	if limit == 0 {
 		err := read(ctx)
-		if isAny(err, controllerChanges) {
+		if isAny(err, failoverErrors) {
 			return noController(err)
 		}
 		return err
 	}
 	limited, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
-	var lastChange error
+	var previousErr error
 	err := read(limited)
-	for isAny(err, controllerChanges) && sleep(limited, time.Second) == nil {
-		lastChange = err
+	for isAny(err, failoverErrors) && sleep(limited, time.Second) == nil {
+		previousErr = err
 		err = read(limited)
 	}
-	isMissing := isAny(err, controllerChanges) || state.CauseOf(err) == state.CauseTimeout
+	isMissing := isAny(err, failoverErrors) || state.CauseOf(err) == state.CauseTimeout
 	if isMissing && ctx.Err() == nil {
-		return noController(cmp.Or(lastChange, err))
+		// The limit may have cut the last attempt short, so the attempt before it says more.
+		return noController(cmp.Or(previousErr, err))
 	}
 	return err
 }
@@ -105,15 +106,16 @@ func noController(err error) error {
 	return state.ErrNoController
 }
 
-// missMemory is how long reads fail at once after the controller has missed its limit, so that a command waits for it
-// only once.
-const missMemory = 10 * time.Second
+// failFastPeriod is how long reads fail at once after one read has waited for the controller in vain. That way, a
+// command waits only once.
+const failFastPeriod = 10 * time.Second
 
-// unlessJustMissed is like awaitController, but fails at once within missMemory after such a call has found no
-// controller.
-func (c *Client) unlessJustMissed(ctx context.Context, read func(context.Context) error) error {
+// awaitControllerOrFailFast is like awaitController. However, if the wait is limited and a call finds no controller,
+// further calls fail at once for failFastPeriod.
+func (c *Client) awaitControllerOrFailFast(ctx context.Context, read func(context.Context) error) error {
 	isLimited := c.controllerLimit.Load() > 0
-	if isLimited && time.Since(time.Unix(0, c.controllerMissedAt.Load())) < missMemory {
+	missedAt := time.Unix(0, c.controllerMissedAt.Load())
+	if isLimited && time.Since(missedAt) < failFastPeriod {
 		return state.ErrNoController
 	}
 	err := c.awaitController(ctx, read)
@@ -134,7 +136,7 @@ func (c *Client) usesZooKeeper() bool { return c.supports(kmsg.LeaderAndISR.Int1
 // from there. Otherwise it returns nil. It needs DescribeConfigs on one of the first few of the given topics.
 //
 // Each request that waits for ZooKeeper blocks one of the broker's few I/O threads, even after the client has given up.
-// So a probe that hangs is never repeated. Later calls wait for the same one.
+// So a probe that hangs is never repeated. Later calls wait for the probe that is still running.
 func (c *Client) checkZooKeeper(ctx context.Context, topics []state.Topic) error {
 	const probedTopics = 5
 	if !c.usesZooKeeper() || len(topics) == 0 {
@@ -144,7 +146,7 @@ func (c *Client) checkZooKeeper(ctx context.Context, topics []state.Topic) error
 		return state.ConfigResource{Type: state.TopicResource, Name: t.Name}
 	})
 	probe := func() (any, error) { return nil, c.probeZooKeeper(context.WithoutCancel(ctx), resources) }
-	return c.unlessJustMissed(ctx, func(ctx context.Context) error {
+	return c.awaitControllerOrFailFast(ctx, func(ctx context.Context) error {
 		ctx, cancel := context.WithTimeout(ctx, cmp.Or(time.Duration(c.controllerLimit.Load()), c.readTimeout()))
 		defer cancel()
 		select {
@@ -160,14 +162,14 @@ func (c *Client) checkZooKeeper(ctx context.Context, topics []state.Topic) error
 // deadControllerError if the controller stops answering altogether, as it does once all of its threads wait for
 // ZooKeeper. Other failures say nothing about ZooKeeper, and give nil.
 func (c *Client) probeZooKeeper(ctx context.Context, topics []state.ConfigResource) error {
-	const patience = 30 * time.Minute
+	const probeTimeout = 30 * time.Minute
 	_, id, err := c.liveBrokers(ctx)
 	controller := c.brokers.withID(id)
 	if err != nil || controller == nil {
 		return nil
 	}
 	from := func(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
-		return controller.Read(ctx, req, patience)
+		return controller.Read(ctx, req, probeTimeout)
 	}
 	_, err = describeConfigs(ctx, from, topics, []string{state.MinISRConfig})
 	if state.CauseOf(err).IsConnectionFailure() {

@@ -28,7 +28,9 @@ func (c *Client) AddMembers(ctx context.Context, s *state.Snapshot) error {
 	})
 	groups := c.describeInBatches(ctx, active)
 	described := lists.Set(lists.Map(groups, func(g state.Group) string { return g.Name }))
-	if rest := lists.Filter(active, func(g state.GroupListing) bool { return !described[g.Name] }); len(rest) > 0 {
+	// The groups that the batches have left out are read one by one, which also yields their errors.
+	rest := lists.Filter(active, func(g state.GroupListing) bool { return !described[g.Name] })
+	if len(rest) > 0 {
 		more, errs, _ := c.DescribeGroups(ctx, rest)
 		groups = append(groups, more...)
 		isFailure := func(err error) bool { return err != nil && !errors.Is(err, kerr.GroupIDNotFound) }
@@ -67,6 +69,7 @@ func (c *Client) describeInBatches(ctx context.Context, listed []state.GroupList
 	for _, ofType := range lists.GroupBy(listed, func(g state.GroupListing) state.GroupType { return g.Type }) {
 		batches := c.groupBatches(lists.Map(ofType, func(g state.GroupListing) string { return g.Name }))
 		inParallel(len(batches), func(i int) {
+			// All groups of a batch have the same coordinator.
 			_ = c.readFromCoordinator(ctx, batches[i][0], func(from requester) error {
 				batch := describeBatch(ctx, from, ofType[0].Type, batches[i])
 				mu.Lock()

@@ -31,9 +31,9 @@ func (c *Client) committedOffsets(
 	if len(unread) > 0 {
 		return nil, unread
 	}
-	isShared := func(g state.GroupListing) bool { return g.Type == state.ShareGroup }
-	shared := lists.Filter(groups, isShared)
-	groups = slices.DeleteFunc(groups, isShared)
+	isShareGroup := func(g state.GroupListing) bool { return g.Type == state.ShareGroup }
+	shareGroups := lists.Filter(groups, isShareGroup)
+	groups = slices.DeleteFunc(groups, isShareGroup)
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
 	committed := map[state.TopicPartition]map[string]int64{}
@@ -54,7 +54,7 @@ func (c *Client) committedOffsets(
 	}
 	batches := c.groupBatches(lists.Map(groups, func(g state.GroupListing) string { return g.Name }))
 	inParallel(len(batches), func(i int) { c.readGroupBatch(ctx, batches[i], add) })
-	c.readShareGroups(ctx, s, shared, add)
+	c.readShareGroups(ctx, s, shareGroups, add)
 	if len(unread) > 0 {
 		return nil, unread
 	}

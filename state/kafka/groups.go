@@ -102,7 +102,8 @@ func (c *Client) describeGroup(ctx context.Context, from requester, listing stat
 	if err == nil {
 		return classicGroup(group), nil
 	}
-	if listing.Type == "" && errors.Is(err, kerr.GroupIDNotFound) && c.supports(kmsg.ConsumerGroupDescribe.Int16()) {
+	mayBeConsumerGroup := listing.Type == "" && errors.Is(err, kerr.GroupIDNotFound)
+	if mayBeConsumerGroup && c.supports(kmsg.ConsumerGroupDescribe.Int16()) {
 		// Brokers that have the new protocol turned off refuse this request. The error of the first
 		// request is then more useful.
 		other, otherErr := describeConsumerGroup(ctx, from, listing.Name)
@@ -219,7 +220,8 @@ func (c *Client) mayHaveGroups(ctx context.Context) bool {
 		return true
 	}
 	list, unread, err := c.ListGroups(ctx)
-	return err != nil || len(list)+len(unread) > 0
+	isListIncomplete := err != nil || len(unread) > 0
+	return isListIncomplete || len(list) > 0
 }
 
 // noSuchGroup returns the error for a group that does not exist.
@@ -248,7 +250,7 @@ func classicGroup(a *kmsg.DescribeGroupsResponseGroup) state.Group {
 			Host:       m.ClientHost,
 		}
 		if a.ProtocolType == state.ConsumerProtocol && a.State == state.GroupStable {
-			readMember(&member, m.ProtocolMetadata, m.MemberAssignment)
+			decodeMember(&member, m.ProtocolMetadata, m.MemberAssignment)
 		}
 		g.Members = append(g.Members, member)
 	}
@@ -256,9 +258,9 @@ func classicGroup(a *kmsg.DescribeGroupsResponseGroup) state.Group {
 	return g
 }
 
-// readMember decodes a consumer's subscription and assignment into m. These bytes come from other
+// decodeMember decodes a consumer's subscription and assignment into m. These bytes come from other
 // clients, so they can be malformed.
-func readMember(m *state.GroupMember, subscription, assignment []byte) {
+func decodeMember(m *state.GroupMember, subscription, assignment []byte) {
 	var s kmsg.ConsumerMemberMetadata
 	if err := s.ReadFrom(subscription); err != nil || s.Version < 0 {
 		m.Malformed = fmt.Sprintf("its subscription of %d bytes is not a consumer's", len(subscription))
@@ -290,8 +292,8 @@ func consumerGroup(a *kmsg.ConsumerGroupDescribeResponseGroup) state.Group {
 		},
 		Assignor: a.AssignorName,
 	}
-	partitions := func(a kmsg.Assignment) (list []state.TopicPartition) {
-		for _, t := range a.TopicPartitions {
+	partitions := func(assignment kmsg.Assignment) (list []state.TopicPartition) {
+		for _, t := range assignment.TopicPartitions {
 			list = addPartitions(list, t.Topic, t.Partitions)
 		}
 		return list

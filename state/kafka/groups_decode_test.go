@@ -38,7 +38,7 @@ func TestEveryVersionOfMemberMetadataIsRead(t *testing.T) {
 	// This includes one version that does not exist yet. A new version only adds fields at the end.
 	for version := range int16(5) {
 		var m state.GroupMember
-		readMember(&m, subscription(version), assigned(version))
+		decodeMember(&m, subscription(version), assigned(version))
 		if m.Malformed != "" || !slices.Equal(m.Topics, []string{"a", "b"}) {
 			t.Errorf("version %d: %+v", version, m)
 		}
@@ -53,7 +53,7 @@ func TestEveryVersionOfMemberMetadataIsRead(t *testing.T) {
 
 func TestAnEmptyAssignmentIsValid(t *testing.T) {
 	var m state.GroupMember
-	if readMember(&m, subscription(1), nil); m.Malformed != "" || m.Assigned != nil {
+	if decodeMember(&m, subscription(1), nil); m.Malformed != "" || m.Assigned != nil {
 		t.Errorf("got %+v, want an empty Malformed and Assigned = nil", m)
 	}
 }
@@ -67,7 +67,7 @@ func TestInvalidMemberMetadataIsMarkedAsMalformed(t *testing.T) {
 		"a cut assignment":         {subscription(3), assigned(1)[:8]},
 	} {
 		var m state.GroupMember
-		if readMember(&m, c[0], c[1]); m.Malformed == "" {
+		if decodeMember(&m, c[0], c[1]); m.Malformed == "" {
 			t.Errorf("%s: got %+v, want Malformed other than %q", name, m, "")
 		}
 	}
@@ -82,7 +82,7 @@ func FuzzReadMember(f *testing.F) {
 	f.Add([]byte("\xff\xff"), []byte("\x00\x01\x80\x00\x00\x00"))
 	f.Fuzz(func(t *testing.T, subscription, assignment []byte) {
 		var m state.GroupMember
-		readMember(&m, subscription, assignment)
+		decodeMember(&m, subscription, assignment)
 		if !slices.IsSorted(m.Topics) {
 			t.Errorf("got %q, want sorted topics", m.Topics)
 		}

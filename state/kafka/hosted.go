@@ -39,8 +39,11 @@ func missingConfigs(s *state.Snapshot) []string {
 // addPlaceholderReplicas handles clusters whose metadata lists no replicas at all. A snapshot needs
 // at least one replica per partition, so each partition gets its leader, or else the first broker.
 func addPlaceholderReplicas(s *state.Snapshot) {
+	if len(s.Brokers) == 0 {
+		return
+	}
 	for _, p := range s.Partitions {
-		if len(p.Replicas) > 0 || len(s.Brokers) == 0 {
+		if len(p.Replicas) > 0 {
 			return
 		}
 	}
@@ -49,16 +52,20 @@ func addPlaceholderReplicas(s *state.Snapshot) {
 		// Cap the min ISR at the number of replicas, so that a partition with only the placeholder
 		// never counts as below its min ISR.
 		s.MinISRCapped = new(true)
-		p.Replicas, p.ISR, p.Offline = []state.BrokerID{s.Brokers[0].ID}, nil, nil
-		if p.Leader != state.NoLeader {
-			p.Replicas, p.ISR = []state.BrokerID{p.Leader}, []state.BrokerID{p.Leader}
+		p.Offline = nil
+		if p.Leader == state.NoLeader {
+			p.Replicas = []state.BrokerID{s.Brokers[0].ID}
+			p.ISR = nil
+		} else {
+			p.Replicas = []state.BrokerID{p.Leader}
+			p.ISR = []state.BrokerID{p.Leader}
 		}
 	}
 }
 
 // inferMoves finds moves in flight on clusters that do not list them. Some of these clusters show
-// only the target of a move as the replicas. A broker that leads or is in sync without being a
-// replica is then one that the move is removing.
+// only the target of a move as the replicas. For example, replicas [1 2 4] with the ISR [1 2 3] mean
+// that a move is adding broker 4 and removing broker 3.
 func inferMoves(s *state.Snapshot) {
 	for _, p := range s.Partitions {
 		serving := p.ISR
@@ -96,7 +103,7 @@ func (c *Client) ReassignmentDenial(ctx context.Context) (denial, err error) {
 	case allowed != nil && allowed.has(state.OpAlter): // With this right, Apache Kafka accepts the request.
 		return failure, nil
 	}
-	return nil, nil
+	return nil, nil // The right may really be missing.
 }
 
 // AddFixedOverrides finds the overrides that a hosted cluster sets on every topic and does not let
@@ -110,15 +117,16 @@ func (c *Client) AddFixedOverrides(ctx context.Context, s *state.Snapshot) bool 
 	}
 	var fixed []string
 	for key := range topics[0].Overrides() {
-		if slices.ContainsFunc(topics, func(t state.Topic) bool { return t.Config[key].Source != state.SourceTopic }) {
+		overridesKey := func(t state.Topic) bool { return t.Config[key].Source == state.SourceTopic }
+		if !lists.All(topics, overridesKey) {
 			continue
 		}
 		resource := state.ConfigResource{Type: state.TopicResource, Name: topics[0].Name}
 		reset := state.AlterConfigs{Resource: resource, Changes: []state.ConfigChange{{Name: key}}}
 		// Apache Kafka also refuses to remove some retention configs, because the result would
 		// conflict with other configs. So a refusal proves nothing for these keys.
-		_, isKafkas := state.TopicConfigNamed(key)
-		if isKafkas && state.IsRetentionKey(key) {
+		_, isApacheConfig := state.TopicConfigNamed(key)
+		if isApacheConfig && state.IsRetentionKey(key) {
 			continue
 		}
 		refusals, err := c.Refusals(ctx, Trial{Configs: []state.AlterConfigs{reset}})

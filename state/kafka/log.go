@@ -52,14 +52,13 @@ type Log struct {
 	lock *groupLock
 	// queued is the group member that waits for the lock on behalf of Preempt, or nil.
 	queued *groupLock
-	// The next two fields are this Log's member id and the group's generation at the time when the
-	// lock was last confirmed.
-	member     string
+	// member is the member id that this Log had when the lock was last confirmed.
+	member string
+	// generation is the generation that the group had at that time.
 	generation int64
-	// newestEpoch is the highest epoch number that this Log expects in the topic: either the
-	// highest before Lock was called, or that of its own epoch. A higher one means that another
-	// holder has written.
-	newestEpoch int64
+	// expectedEpoch is the highest epoch number that this Log expects in the topic. Lock sets it to the highest number
+	// found there, and startEpoch raises it. A higher number in the topic means that another holder has written.
+	expectedEpoch int64
 
 	// epoch is the last epoch that this Log has started.
 	epoch epochID
@@ -68,8 +67,7 @@ type Log struct {
 	epochIsOpen bool
 	// start is the offset that new messages name as the place for readers to start.
 	start int64
-	// last is the latest record, which the next one will follow. It is zero if there is none, or if
-	// it is unknown.
+	// last is the record that Append builds on. It is zero if the journal is empty, or its last record is unknown.
 	last recordID
 }
 
@@ -169,7 +167,7 @@ func (l *Log) lockWith(ctx context.Context, c claim) error {
 	}
 	l.lock = lock
 	l.member = member
-	l.newestEpoch = l.contents.newest
+	l.expectedEpoch = l.contents.highestEpoch
 	l.epochIsOpen = false
 	l.last = recordID{} // The previous holder may have written more since Records was called.
 	return nil
@@ -181,17 +179,17 @@ func (l *Log) prepareLockAcrossFailover(ctx context.Context, c claim) (holderRea
 	began := time.Now()
 	for {
 		failure := cmp.Or(topicErr, seen.err)
-		if !l.awaitsFailover(c, failure, time.Since(began)) || sleep(ctx, time.Second) != nil {
+		if !l.shouldAwaitFailover(c, failure, time.Since(began)) || sleep(ctx, time.Second) != nil {
 			return seen, topicErr
 		}
 		seen, topicErr = l.prepareLock(ctx)
 	}
 }
 
-// awaitsFailover reports whether to try for the lock again, because the topic's leader or the group's coordinator may
-// have just failed. A caller of Preempt has no other way to stop a run, so it retries even if the failure looks
-// permanent.
-func (l *Log) awaitsFailover(c claim, err error, waited time.Duration) bool {
+// shouldAwaitFailover reports whether to try for the lock again, because the topic's leader or the group's coordinator
+// may have just failed. Preempt retries even if the failure looks permanent, since its caller has no other way to stop
+// a run.
+func (l *Log) shouldAwaitFailover(c claim, err error, waited time.Duration) bool {
 	if !state.CauseOf(err).IsConnectionFailure() || waited >= 2*l.opts.Session {
 		return false
 	}
@@ -211,7 +209,7 @@ func (l *Log) Held(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	// A new epoch adds this number to the newest epoch. It must be higher than that one, so the number is at least 1.
+	// startEpoch raises the epoch number by l.generation, so a generation of 0 would repeat an old number.
 	l.generation = int64(max(generation.ID, 1))
 	if generation.MemberID == l.member {
 		return nil
@@ -221,11 +219,11 @@ func (l *Log) Held(ctx context.Context) error {
 	if err := l.catchUp(ctx); err != nil {
 		return err
 	}
-	if l.contents.newest > l.newestEpoch {
+	if l.contents.highestEpoch > l.expectedEpoch {
 		l.lock.markLost(errUsedByAnother)
 	}
 	l.member = generation.MemberID
-	// The other run may still have a message in transit, with a higher epoch than the current one.
+	// The other run may still have a message in transit, whose epoch is higher than l.epoch.
 	// So the next record needs a new epoch.
 	l.epochIsOpen = false
 	return l.lock.knownLoss()

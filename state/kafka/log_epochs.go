@@ -48,22 +48,23 @@ type messageID struct {
 
 // key returns the message's Kafka key. No two messages share a key, so compaction deletes a message
 // only if there is a tombstone for it.
-func (p messageID) key() string {
-	return fmt.Sprintf("%s/%d/%d/%d", p.epoch, p.seq, p.index, p.count)
+func (id messageID) key() string {
+	return fmt.Sprintf("%s/%d/%d/%d", id.epoch, id.seq, id.index, id.count)
 }
 
 // parseKey is the inverse of messageID.key. It returns false for a key that ballast did not write.
-func parseKey(key string) (p messageID, ok bool) {
-	_, err := fmt.Sscan(strings.ReplaceAll(key, "/", " "), &p.epoch.number, &p.epoch.nonce, &p.seq, &p.index, &p.count)
-	return p, err == nil && p.key() == key
+func parseKey(key string) (id messageID, ok bool) {
+	fields := strings.ReplaceAll(key, "/", " ")
+	_, err := fmt.Sscan(fields, &id.epoch.number, &id.epoch.nonce, &id.seq, &id.index, &id.count)
+	return id, err == nil && id.key() == key
 }
 
 // logContents holds the messages of the topic that were read or written, and that no tombstone has
 // deleted. The zero value is empty.
 type logContents struct {
 	messages map[messageID]message
-	// newest is the highest epoch number that was seen.
-	newest int64
+	// highestEpoch is the highest epoch number that was seen.
+	highestEpoch int64
 	// end is the offset of the next message.
 	end int64
 }
@@ -73,25 +74,25 @@ type logContents struct {
 // skipped, so ballast never deletes it.
 func (c *logContents) add(m message) {
 	c.end = m.offset + 1
-	p, ok := parseKey(m.key)
+	id, ok := parseKey(m.key)
 	if !ok {
 		return
 	}
-	c.newest = max(c.newest, p.epoch.number)
+	c.highestEpoch = max(c.highestEpoch, id.epoch.number)
 	if c.messages == nil {
 		c.messages = map[messageID]message{}
 	}
 	if m.value == nil {
-		delete(c.messages, p)
-	} else if _, duplicate := c.messages[p]; !duplicate {
-		c.messages[p] = m
+		delete(c.messages, id)
+	} else if _, duplicate := c.messages[id]; !duplicate {
+		c.messages[id] = m
 	}
 }
 
 // has reports whether a message, or a tombstone, has taken effect.
 func (c *logContents) has(m message) bool {
-	p, _ := parseKey(m.key)
-	found, exists := c.messages[p]
+	id, _ := parseKey(m.key)
+	found, exists := c.messages[id]
 	if isTombstone := m.value == nil; isTombstone {
 		return !exists
 	}
@@ -107,52 +108,46 @@ func (c *logContents) start() int64 {
 	return start
 }
 
-// isFenced reports whether another epoch has a number that is at least as high as that of the given
-// epoch.
-func (c *logContents) isFenced(id epochID) bool {
-	for p := range c.messages {
-		if p.epoch != id && p.epoch.number >= id.number {
+// isFenced reports whether the topic has a message of another epoch, with the same or a higher number.
+func (c *logContents) isFenced(own epochID) bool {
+	for id := range c.messages {
+		if id.epoch != own && id.epoch.number >= own.number {
 			return true
 		}
 	}
 	return false
 }
 
-// latest returns the last record of the highest epoch, and the contents of the chain of records
-// from the checkpoint up to that record. A record is valid only if it and all earlier records of
-// its chain are complete.
+// latest returns the last record of the highest epoch, and the texts of its chain, from the
+// checkpoint up to that record. It considers only valid records. A record is valid if no message is
+// missing from it, or from an earlier record of its chain.
 func (c *logContents) latest() (last recordID, texts [][]byte) {
 	type record struct {
 		pieces   [][]byte
 		previous recordID
 	}
-	// Two epochs have the same number only if Kafka has lost the group and its generation. In that
-	// case, the epoch that wrote first wins.
-	began := map[epochID]int64{}
-	for p, m := range c.messages {
-		if offset, ok := began[p.epoch]; !ok || m.offset < offset {
-			began[p.epoch] = m.offset
-		}
-	}
+	began := c.firstOffsets()
 	valid := map[recordID]record{}
 	bySequence := func(a, b messageID) int { return cmp.Compare(a.seq, b.seq) }
-	for _, p := range slices.SortedFunc(maps.Keys(c.messages), bySequence) {
-		previous := recordID{epoch: cmp.Or(c.messages[p].follows, p.epoch), seq: p.seq - 1}
+	for _, id := range slices.SortedFunc(maps.Keys(c.messages), bySequence) {
+		previous := recordID{epoch: cmp.Or(c.messages[id].follows, id.epoch), seq: id.seq - 1}
 		_, followsValid := valid[previous]
-		isInChain := p.seq == 1 || followsValid
-		isFirstPiece := p.index == 0
+		isInChain := id.seq == 1 || followsValid
+		isFirstPiece := id.index == 0
 		if !isFirstPiece || !isInChain {
 			continue
 		}
-		pieces := c.pieces(p)
+		pieces := c.pieces(id)
 		if pieces == nil {
 			continue
 		}
-		valid[p.recordID] = record{pieces: pieces, previous: previous}
-		isHigherEpoch := p.epoch.number > last.epoch.number
-		winsTie := p.epoch.number == last.epoch.number && began[p.epoch] <= began[last.epoch]
-		if isHigherEpoch || winsTie { // Within one epoch, the later record wins the tie.
-			last = p.recordID
+		valid[id.recordID] = record{pieces: pieces, previous: previous}
+		isHigherEpoch := id.epoch.number > last.epoch.number
+		// Two epochs have the same number only if Kafka has lost the group and its generation. In that
+		// case, the epoch that wrote first wins. Within one epoch, the offsets are equal, so the later record wins.
+		winsTie := id.epoch.number == last.epoch.number && began[id.epoch] <= began[last.epoch]
+		if isHigherEpoch || winsTie {
+			last = id.recordID
 		}
 	}
 	for id := last; id.seq > 0; id = valid[id].previous {
@@ -162,11 +157,22 @@ func (c *logContents) latest() (last recordID, texts [][]byte) {
 	return last, texts
 }
 
+// firstOffsets returns the offset of each epoch's oldest message.
+func (c *logContents) firstOffsets() map[epochID]int64 {
+	first := map[epochID]int64{}
+	for id, m := range c.messages {
+		if offset, ok := first[id.epoch]; !ok || m.offset < offset {
+			first[id.epoch] = m.offset
+		}
+	}
+	return first
+}
+
 // pieces returns the values of all messages of a record, given the id of the first. It returns nil
 // if a message is missing.
-func (c *logContents) pieces(p messageID) (values [][]byte) {
-	for ; p.index < p.count; p.index++ {
-		m, ok := c.messages[p]
+func (c *logContents) pieces(id messageID) (values [][]byte) {
+	for ; id.index < id.count; id.index++ {
+		m, ok := c.messages[id]
 		if !ok {
 			return nil
 		}

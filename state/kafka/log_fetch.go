@@ -39,7 +39,9 @@ func (l *Log) fetch(ctx context.Context, offset int64) (*kafka.FetchResponse, er
 			return nil, l.missingRight(ctx, state.Right{Operation: state.OpRead, Topic: l.opts.Topic})
 		case isFinalRefusal || errors.Is(err, connection.ErrClientClosed):
 			return nil, fmt.Errorf("reading the journal's topic %q: %w", l.opts.Topic, err)
-		case isOverdue || (l.lock == nil && l.isPermanent(err)):
+		case isOverdue:
+			return nil, l.unavailable(err)
+		case l.lock == nil && l.isPermanent(err): // The holder of the lock is in the middle of a run, so it keeps trying.
 			return nil, l.unavailable(err)
 		}
 		if sleep(ctx, 100*time.Millisecond) != nil {
@@ -50,8 +52,7 @@ func (l *Log) fetch(ctx context.Context, offset int64) (*kafka.FetchResponse, er
 
 // isPermanent reports whether an error will persist even if the caller waits for a failover. Kafka
 // replaces a dead leader within nine seconds. It never replaces a leader that only this machine
-// cannot reach, for example because of a firewall. After a permanent error, fetch retries only if
-// this Log holds the lock.
+// cannot reach, for example because of a firewall.
 func (l *Log) isPermanent(err error) bool {
 	noAnswer, ok := errors.AsType[*state.NoAnswerError](err)
 	if !ok {
@@ -94,7 +95,8 @@ func (l *Log) fetchFrom(ctx context.Context, leader state.BrokerID, offset int64
 		}
 		offset = ends[tp]
 		if offset > 0 && offset == l.contents.end {
-			return &kafka.FetchResponse{HighWatermark: offset}, nil // With no new messages, the start is not needed.
+			// There are no new messages. The request below would only add LogStartOffset, which is then not needed.
+			return &kafka.FetchResponse{HighWatermark: offset}, nil
 		}
 	}
 	partition := kmsg.NewFetchRequestTopicPartition()

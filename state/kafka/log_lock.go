@@ -146,7 +146,7 @@ func (l *Log) takeLock(ctx context.Context, c claim, seen holderReading) (*group
 	if err != nil {
 		return nil, "", err
 	}
-	if seen.held {
+	if seen.held { // This member preempts, and waits in the group until the holder leaves.
 		l.queued = lock
 		return nil, "", &LogHeldError{Topic: l.opts.Topic, Holder: seen.who}
 	}
@@ -174,7 +174,8 @@ func (l *Log) connectProducer(ctx context.Context) (stop func()) {
 func (l *Log) joinLockGroup(c claim) (lock *groupLock, err error) {
 	heartbeat := l.opts.Session / 5
 	if c.Preempts {
-		heartbeat = l.opts.Session / 30 // Only a heartbeat shows that the holder has left.
+		// A waiting member learns only at its next heartbeat that the holder has left, so it sends them more often.
+		heartbeat = l.opts.Session / 30
 	}
 	lock = &groupLock{
 		topic:    l.opts.Topic,
@@ -210,8 +211,9 @@ func (l *Log) awaitAssignment(ctx context.Context, lock *groupLock) (*groupLock,
 	if err == nil {
 		return lock, generation.MemberID, nil
 	}
-	// A member that preempts has lost nothing yet, and stays in the group until the holder leaves.
-	if errors.Is(err, errHeldByAnother) && lock.knownLoss() == nil {
+	// Only a member that preempts can find the lock held without counting it as lost: see noteUnassigned.
+	waitsForHolder := errors.Is(err, errHeldByAnother) && lock.knownLoss() == nil
+	if waitsForHolder {
 		l.queued = lock
 	} else {
 		lock.release()
@@ -331,7 +333,8 @@ func (g *groupLock) confirm(ctx context.Context) (*kafka.Generation, error) {
 			return nil, errHeldByAnother
 		}
 		if gen != nil {
-			lastErr = fromKafkaGo(gen.CommitOffsets(map[string]map[int]int64{g.topic: {0: 0}}))
+			const partition, anyOffset = 0, 0
+			lastErr = fromKafkaGo(gen.CommitOffsets(map[string]map[int]int64{g.topic: {partition: anyOffset}}))
 			if lastErr == nil {
 				return gen, nil
 			}

@@ -60,7 +60,7 @@ func (l *Log) catchUp(ctx context.Context) error {
 		l.contents = logContents{} // The topic was truncated, or created again.
 	}
 	from := l.contents.end
-	if from == 0 {
+	if isFirstRead := from == 0; isFirstRead {
 		if from, err = l.findStart(ctx, max(bounds.LogStartOffset, 0), bounds.HighWatermark); err != nil {
 			return err
 		}
@@ -72,14 +72,14 @@ func (l *Log) catchUp(ctx context.Context) error {
 	// A few foreign messages must not make a journal unusable. But another program's topic can be
 	// huge, so the read gives up if its first messages are all foreign.
 	const maxForeignMessages = 100
+	isJournal := func() bool { return l.contents.highestEpoch > 0 } // Only ballast's messages have an epoch.
 	messages := 0
 	end, err := l.read(ctx, from, func(m message) bool {
 		l.contents.add(m)
 		messages++
-		isJournal := l.contents.newest > 0
-		return isJournal || messages < maxForeignMessages
+		return isJournal() || messages < maxForeignMessages
 	})
-	if messages > 0 && l.contents.newest == 0 {
+	if messages > 0 && !isJournal() {
 		l.contents = logContents{}
 		return cmp.Or(err, l.notAJournal("it has the records of another program"))
 	}
@@ -235,8 +235,8 @@ func (l *Log) batchLength(messages []message) int {
 func (l *Log) writeBatch(ctx context.Context, messages []message) error {
 	ctx, cancel := context.WithTimeout(ctx, l.client.writeTimeout())
 	defer cancel()
-	for n := 1; ; n++ {
-		limited, cancel := l.attemptContext(ctx, n)
+	for attempt := 1; ; attempt++ {
+		limited, cancel := l.attemptContext(ctx, attempt)
 		r, err := l.topicClient.Produce(limited, &kafka.ProduceRequest{
 			Topic:        l.opts.Topic,
 			RequiredAcks: kafka.RequireAll,
@@ -246,12 +246,12 @@ func (l *Log) writeBatch(ctx context.Context, messages []message) error {
 		if err == nil {
 			err = r.Error
 		}
-		// If the batch landed at another offset, somebody else has written in between. haveArrived
-		// then reads those messages.
+		// If the batch directly follows the known messages, nobody else has written in between. Otherwise
+		// haveArrived, below, reads what the others wrote.
 		if err == nil && r.BaseOffset == l.contents.end {
 			for _, m := range messages {
 				m.offset = l.contents.end
-				l.contents.add(m)
+				l.contents.add(m) // This advances l.contents.end.
 			}
 			return nil
 		}

@@ -18,42 +18,48 @@ func (l *Log) Preempt(ctx context.Context, holder []byte) error {
 // OnPreempt calls stop once, from another goroutine, if another command calls Preempt before ctx ends. stop receives
 // the description that was passed to Preempt. Call OnPreempt after Lock. It sends requests only after a rebalance,
 // which every new member causes.
-func (l *Log) OnPreempt(ctx context.Context, stop func(requester []byte)) {
+func (l *Log) OnPreempt(ctx context.Context, stop func(preemptor []byte)) {
 	go func(lock *groupLock) {
 		// Skip the first assignment: if a preempting member had been in the group then, it would have got the lock.
-		for seen := lock.awaitAssignments(ctx, 1); seen > 0; seen = lock.awaitAssignments(ctx, seen) {
-			if requester, found := l.findPreemptor(ctx); found {
-				stop(requester)
+		seen := 1
+		for {
+			assignments, ok := lock.awaitAssignments(ctx, seen)
+			if !ok {
+				return
+			}
+			seen = assignments
+			if preemptor, found := l.findPreemptor(ctx); found {
+				stop(preemptor)
 				return
 			}
 		}
 	}(l.lock)
 }
 
-// awaitAssignments waits until g.assignments is above seen, and returns the new count. It returns 0 if ctx ends or the
-// lock is released first.
-func (g *groupLock) awaitAssignments(ctx context.Context, seen int) int {
+// awaitAssignments waits until g.assignments is above seen, and returns the new count. It returns false if ctx ends or
+// the lock is released first.
+func (g *groupLock) awaitAssignments(ctx context.Context, seen int) (int, bool) {
 	for {
 		g.mu.Lock()
 		assignments := g.assignments
 		changed := g.changed
 		g.mu.Unlock()
 		if assignments > seen {
-			return assignments
+			return assignments, true
 		}
 		select {
 		case <-changed:
 		case <-g.done:
-			return 0
+			return 0, false
 		case <-ctx.Done():
-			return 0
+			return 0, false
 		}
 	}
 }
 
 // findPreemptor returns the description of a member that asks the holder to stop. It retries a failed
 // read until ctx ends.
-func (l *Log) findPreemptor(ctx context.Context) (requester []byte, found bool) {
+func (l *Log) findPreemptor(ctx context.Context) (preemptor []byte, found bool) {
 	group, err := l.readLockGroup(ctx)
 	for err != nil {
 		if sleep(ctx, time.Second) != nil {

@@ -58,18 +58,18 @@ func (l *Log) Checkpoint(ctx context.Context, record []byte) error {
 	if err := l.writeRecord(ctx, recordID{}, record); err != nil {
 		return err
 	}
+	messagesBefore := len(l.contents.messages) // Each gets a tombstone, except those of the checkpoint.
 	// writeRecord confirmed the lock after the checkpoint had arrived. Every later holder therefore
 	// builds on the checkpoint, and the tombstones do no harm, however late they arrive.
-	replaced := len(l.contents.messages)
 	if err := l.retry(func() error { return l.write(ctx, l.tombstones()) }); err != nil {
 		return err
 	}
 	l.start = l.contents.start()
-	// A second checkpoint costs one more request, and the bytes of the record.
-	checkpointCost := maxItems + len(record)/messageOverhead // in tombstones
-	if replaced > checkpointCost {
-		// Readers start at the checkpoint, so they would have to fetch all these tombstones. Write
-		// a second checkpoint after the tombstones, so that readers can skip them.
+	// Readers start at the checkpoint, so they must fetch all these tombstones. A second checkpoint lets readers skip
+	// them. It pays off if the tombstones cost more than one request plus the bytes of the record.
+	const tombstonesPerRequest = maxItems
+	recordSizeInTombstones := len(record) / messageOverhead
+	if messagesBefore > tombstonesPerRequest+recordSizeInTombstones {
 		return l.Checkpoint(ctx, record)
 	}
 	return nil
@@ -80,8 +80,8 @@ func (l *Log) Checkpoint(ctx context.Context, record []byte) error {
 // arrives, the next holder still reads the older messages, and can delete them.
 func (l *Log) tombstones() (list []message) {
 	start := l.contents.end
-	for p, m := range l.contents.messages {
-		if p.recordID == l.last {
+	for id, m := range l.contents.messages {
+		if id.recordID == l.last {
 			start = min(start, m.offset)
 		} else {
 			list = append(list, message{key: m.key, start: l.start})
@@ -98,7 +98,7 @@ func (l *Log) tombstones() (list []message) {
 // one can still arrive. So the write must be repeated in a higher epoch.
 var errRejoined = errors.New("the lock was taken again")
 
-// writeRecord writes a record that follows the given previous one. If that is the zero value, the
+// writeRecord writes the record that follows previous. If previous is the zero value, the
 // new record is a checkpoint.
 func (l *Log) writeRecord(ctx context.Context, previous recordID, record []byte) error {
 	defer waits.Begin(ctx, "Kafka to write the journal to "+l.Name())()
@@ -133,7 +133,9 @@ func (l *Log) retry(write func() error) error {
 			return fmt.Errorf("%w. Raise max.message.bytes of that topic", err)
 		case tooLarge:
 			l.batchBytes /= 2
-		case !errors.Is(err, errRejoined):
+		case errors.Is(err, errRejoined):
+			continue // The next attempt starts a higher epoch.
+		default:
 			return err
 		}
 	}
@@ -152,12 +154,12 @@ func (l *Log) startEpoch(ctx context.Context, previous recordID) error {
 	if err := l.Held(ctx); err != nil {
 		return err
 	}
-	if previous.epoch.number > l.contents.newest {
+	if previous.epoch.number > l.contents.highestEpoch {
 		return fmt.Errorf("the journal's topic %q has lost its records", l.opts.Topic)
 	}
-	l.epoch = epochID{number: l.contents.newest + l.generation, nonce: rand.Text()}
+	l.epoch = epochID{number: l.contents.highestEpoch + l.generation, nonce: rand.Text()}
 	l.epochIsOpen = true
-	l.newestEpoch = l.epoch.number
+	l.expectedEpoch = l.epoch.number
 	l.start = l.contents.start()
 	return nil
 }
@@ -167,15 +169,15 @@ func (l *Log) startEpoch(ctx context.Context, previous recordID) error {
 func (l *Log) split(id recordID, follows epochID, record []byte) []message {
 	pieces := slices.Collect(slices.Chunk(record, l.batchBytes))
 	if len(pieces) == 0 {
-		pieces = [][]byte{{}}
+		pieces = [][]byte{{}} // An empty record needs a message, too. A nil value would be a tombstone.
 	}
 	if follows == id.epoch {
-		follows = epochID{}
+		follows = epochID{} // Messages name the previous epoch only if it differs from their own.
 	}
 	var out []message
 	for i, piece := range pieces {
-		p := messageID{recordID: id, index: i, count: len(pieces)}
-		out = append(out, message{key: p.key(), value: piece, start: l.start, follows: follows})
+		key := messageID{recordID: id, index: i, count: len(pieces)}.key()
+		out = append(out, message{key: key, value: piece, start: l.start, follows: follows})
 	}
 	return out
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 	"strconv"
 	"time"
@@ -115,12 +116,15 @@ func (l *Log) chooseBrokers(ctx context.Context, brokers []state.Broker) []state
 	if sites := len(lists.GroupBy(candidates, siteOf)); sites == 2 && !l.hosted {
 		wanted = sites * logMinISR
 	}
+	byReplicasNearby := func(a, b state.Broker) int {
+		bySite := cmp.Compare(inSite[siteOf(a)], inSite[siteOf(b)])
+		byRack := cmp.Compare(inRack[a.Rack], inRack[b.Rack])
+		return cmp.Or(bySite, byRack)
+	}
 	for len(replicas) < wanted && len(candidates) > 0 {
-		b := slices.MinFunc(candidates, func(a, b state.Broker) int {
-			return cmp.Or(cmp.Compare(inSite[siteOf(a)], inSite[siteOf(b)]), cmp.Compare(inRack[a.Rack], inRack[b.Rack]))
-		})
+		b := slices.MinFunc(candidates, byReplicasNearby)
 		candidates = slices.DeleteFunc(candidates, func(other state.Broker) bool { return other.ID == b.ID })
-		lastResort := len(replicas)+len(candidates) == 0
+		lastResort := len(replicas) == 0 && len(candidates) == 0
 		if lastResort || !l.isUnsuitable(ctx, b.ID) {
 			inSite[siteOf(b)]++
 			inRack[b.Rack]++
@@ -140,7 +144,10 @@ func (l *Log) isUnsuitable(ctx context.Context, id state.BrokerID) bool {
 // less, because a hosted cluster may refuse a choice of brokers, a min ISR or a replication factor.
 func (l *Log) newTopics(replicas []state.BrokerID) (choices []state.NewTopic) {
 	plain := map[string]string{state.CleanupPolicy: "compact"}
-	minISR := max(1, min(logMinISR, len(replicas)-1))
+	minISR := 1
+	if len(replicas) > logMinISR { // The topic must stay writable while one replica is down.
+		minISR = logMinISR
+	}
 	strict := map[string]string{state.CleanupPolicy: "compact", state.MinISRConfig: strconv.Itoa(minISR)}
 	for _, config := range []map[string]string{strict, plain} {
 		if !l.hosted {
@@ -242,21 +249,29 @@ func (l *Log) checkConfigs(ctx context.Context, t state.Topic) error {
 // IsLogUnwritable reports whether a snapshot shows that the journal refuses writes. It checks the topic, and the
 // partition of __consumer_offsets that stores the lock.
 func IsLogUnwritable(s *state.Snapshot, topic string) bool {
-	// Kafka chooses that partition by Java's String.hashCode of the group's name.
-	var hash int32
-	for _, r := range topic {
-		hash = 31*hash + r
-	}
-	absolute := max(hash, -hash, 0) // The lowest int32 has no positive counterpart, and gives 0.
-	return slices.ContainsFunc([]string{topic, "__consumer_offsets"}, func(name string) bool {
-		t := s.Topic(name)
+	isUnwritable := func(t *state.Topic) bool {
 		if t == nil || len(t.Partitions) == 0 {
 			return false
 		}
 		minISR, _ := t.MinISR()
-		index := int(absolute) % len(t.Partitions) // The journal's own topic has only one partition.
+		// The lock's group is named after the topic. The journal's own topic has one partition, so its index is 0.
+		index := partitionOfGroup(topic, len(t.Partitions))
 		return !s.Writable(&t.Partitions[index], minISR)
-	})
+	}
+	return isUnwritable(s.Topic(topic)) || isUnwritable(s.Topic("__consumer_offsets"))
+}
+
+// partitionOfGroup returns the partition in which Kafka stores a group, based on Java's String.hashCode of its name.
+func partitionOfGroup(group string, partitions int) int {
+	var hash int32
+	for _, r := range group {
+		hash = 31*hash + r
+	}
+	if hash == math.MinInt32 { // It has no positive counterpart.
+		return 0
+	}
+	absolute := max(hash, -hash)
+	return int(absolute) % partitions
 }
 
 // readTopic checks the topic's metadata, and reads its new messages. t is nil if the brokers do not
@@ -267,10 +282,11 @@ func (l *Log) readTopic(ctx context.Context, t *state.Topic) error {
 	case len(t.Partitions) != 1:
 		return l.notAJournal(fmt.Sprintf("it has %d partitions instead of one", len(t.Partitions)))
 	case t.Partitions[0].Leader == state.NoLeader && len(t.Partitions[0].Offline) > 0:
+		// If no replica is offline, a leader can still appear, and catchUp waits for that.
 		return l.unavailable(fmt.Errorf("none of its replicas %v can lead it", t.Partitions[0].Replicas))
 	default:
 		if t.HasDifferentID(&state.Topic{ID: l.topicID}) {
-			l.contents = logContents{}
+			l.contents = logContents{} // The topic was deleted and created again.
 		}
 		l.topicID = t.ID
 		if leader := t.Partitions[0].Leader; leader != state.NoLeader {

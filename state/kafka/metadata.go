@@ -38,8 +38,10 @@ func (c *Client) RefreshMetadata(ctx context.Context, previous *state.Snapshot) 
 			return nil, err
 		}
 		known := map[string][]state.Partition{}
-		for _, t := range cmp.Or(previous, &state.Snapshot{}).Topics {
-			known[t.Name] = t.Partitions
+		if previous != nil {
+			for _, t := range previous.Topics {
+				known[t.Name] = t.Partitions
+			}
 		}
 		for _, move := range moves {
 			delete(known, move.Topic) // addMoves will modify this topic's partitions.
@@ -48,11 +50,12 @@ func (c *Client) RefreshMetadata(ctx context.Context, previous *state.Snapshot) 
 	})
 }
 
+// poll is like withMoves, but fails if any part of the snapshot got no answer.
 func (c *Client) poll(ctx context.Context, read topicReader) (*state.Snapshot, error) {
-	s, errs, err := c.withMoves(ctx, read, c.rereadEnded)
-	isMissing := func(err error) bool { return isUnanswered(err) || errors.Is(err, state.ErrNoController) }
-	firstMissing := cmp.Or(lists.Filter(errs, isMissing)...)
-	if err = cmp.Or(err, firstMissing, ctx.Err()); err != nil {
+	s, partErrs, err := c.withMoves(ctx, read, c.rereadEnded)
+	gotNoAnswer := func(err error) bool { return isUnanswered(err) || errors.Is(err, state.ErrNoController) }
+	firstNoAnswer := cmp.Or(lists.Filter(partErrs, gotNoAnswer)...)
+	if err = cmp.Or(err, firstNoAnswer, ctx.Err()); err != nil {
 		return nil, err
 	}
 	return s, nil
@@ -90,7 +93,8 @@ func (c *Client) withMoves(
 		if s.MovesUnknown() {
 			inferMoves(s)
 		}
-		if ended := endedUnseen(s, before, after); len(ended) > 0 && catchUp != nil && movesErr == nil {
+		canCatchUp := catchUp != nil && movesErr == nil // After an error, every move can seem to have ended.
+		if ended := endedUnseen(s, before, after); len(ended) > 0 && canCatchUp {
 			catchUp(ctx, s, ended)
 		}
 		consistent := addMoves(s, before, after)
@@ -120,7 +124,8 @@ func (c *Client) rereadEnded(ctx context.Context, s *state.Snapshot, ended []sta
 	}
 	for _, m := range ended {
 		p := newer.Partition(m.TopicPartition)
-		if p.IsOn(state.Without(m.Replicas, m.Removing)) && !s.Topic(m.Topic).HasDifferentID(newer.Topic(m.Topic)) {
+		target := state.Without(m.Replicas, m.Removing)
+		if p.IsOn(target) && !s.Topic(m.Topic).HasDifferentID(newer.Topic(m.Topic)) {
 			*s.Partition(m.TopicPartition) = *p
 		}
 	}
@@ -257,7 +262,8 @@ func showsSame(t *kmsg.MetadataResponseTopic, known []state.Partition) bool {
 	seen := make([]bool, len(known))
 	for i := range t.Partitions {
 		p := &t.Partitions[i]
-		if p.Partition < 0 || int(p.Partition) >= len(known) || seen[p.Partition] {
+		inRange := p.Partition >= 0 && int(p.Partition) < len(known)
+		if !inRange || seen[p.Partition] {
 			return false
 		}
 		seen[p.Partition] = true
@@ -277,7 +283,8 @@ func decodePartitions(t *kmsg.MetadataResponseTopic) ([]state.Partition, error) 
 	for i := range t.Partitions {
 		p := &t.Partitions[i]
 		inRange := p.Partition >= 0 && int(p.Partition) < len(partitions)
-		if !inRange || partitions[p.Partition].Replicas != nil {
+		isDuplicate := inRange && partitions[p.Partition].Replicas != nil
+		if !inRange || isDuplicate {
 			return nil, fmt.Errorf("the metadata of topic %q lists %d partitions, but one has the number %d",
 				orEmpty(t.Topic), len(partitions), p.Partition)
 		}
@@ -311,6 +318,7 @@ func (c *Client) addDeadBrokers(ctx context.Context, s *state.Snapshot) error {
 	for _, b := range registered.Brokers {
 		add(state.Broker{ID: state.BrokerID(b.NodeID), Rack: orEmpty(b.Rack), Host: b.Host, Port: int(b.Port)})
 	}
+	// If the answer includes fenced brokers, a broker that appears only in replica lists is not registered at all.
 	listsFenced := registered.Version >= 2
 	for _, p := range s.Partitions {
 		for _, id := range p.Replicas {

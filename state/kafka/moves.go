@@ -16,7 +16,7 @@ import (
 // Reassignments lists the moves in flight, sorted by topic and partition (KIP-455). It needs
 // Describe on the cluster. It fails if the request is refused or not answered.
 func (c *Client) Reassignments(ctx context.Context) (moves []state.OngoingReassignment, err error) {
-	err = c.unlessJustMissed(ctx, func(ctx context.Context) (err error) {
+	err = c.awaitControllerOrFailFast(ctx, func(ctx context.Context) (err error) {
 		moves, err = c.readReassignments(ctx)
 		return err
 	})
@@ -67,8 +67,8 @@ func (c *Client) movesIfOffered(ctx context.Context) ([]state.OngoingReassignmen
 // metadata was consistent with the two lists.
 func addMoves(s *state.Snapshot, before, after []state.OngoingReassignment) bool {
 	consistent := true
-	// After RefreshMetadata, a topic that had no move can share its partitions with the previous snapshot. Clone them
-	// before changing them.
+	// After RefreshMetadata, a topic can share its partitions with the previous snapshot, unless the topic was
+	// already moving. Shared partitions must be cloned before they are changed.
 	movingBefore := lists.Map(before, func(m state.OngoingReassignment) string { return m.Topic })
 	isUnshared := lists.Set(movingBefore)
 	for _, m := range after {
@@ -99,24 +99,26 @@ func endedUnseen(s *state.Snapshot, before, after []state.OngoingReassignment) [
 	partitionOf := func(m state.OngoingReassignment) state.TopicPartition { return m.TopicPartition }
 	listed := lists.Set(lists.Map(after, partitionOf))
 	return lists.Filter(before, func(m state.OngoingReassignment) bool {
+		hasEnded := !listed[m.TopicPartition]
 		p := s.Partition(m.TopicPartition)
-		return p != nil && !listed[m.TopicPartition] && len(m.Removing) > 0 && slices.Equal(p.Replicas, m.Replicas)
+		showsOldAndNew := p != nil && len(m.Removing) > 0 && slices.Equal(p.Replicas, m.Replicas)
+		return hasEnded && showsOldAndNew
 	})
 }
 
 // dropNonReplicas removes the brokers that are not replicas from a partition's ISR, and clears its
 // leader if that is not a replica. It reports whether it changed anything.
-func dropNonReplicas(p *state.Partition) bool {
+func dropNonReplicas(p *state.Partition) (changed bool) {
 	notReplica := func(id state.BrokerID) bool { return !slices.Contains(p.Replicas, id) }
-	inSync := len(p.ISR)
 	if slices.ContainsFunc(p.ISR, notReplica) {
 		p.ISR = slices.DeleteFunc(slices.Clone(p.ISR), notReplica)
+		changed = true
 	}
 	if p.Leader != state.NoLeader && notReplica(p.Leader) {
 		p.Leader = state.NoLeader
-		return true
+		changed = true
 	}
-	return len(p.ISR) < inSync
+	return changed
 }
 
 // Reassign submits reassignments (KIP-455), and cancels those with nil Replicas. It returns one error per item, and a

@@ -76,8 +76,8 @@ func (c *Client) partitionOffsets(
 // askLeaders groups the queries by leader, and calls the given function with the sorted queries of
 // each leader. The calls run in parallel. It returns their errors by leader.
 func askLeaders(queries []state.OffsetQuery, ask func([]state.OffsetQuery) error) map[state.BrokerID]error {
-	led := lists.Filter(queries, func(q state.OffsetQuery) bool { return q.Leader != state.NoLeader })
-	byLeader := lists.GroupBy(led, func(q state.OffsetQuery) state.BrokerID { return q.Leader })
+	withLeader := lists.Filter(queries, func(q state.OffsetQuery) bool { return q.Leader != state.NoLeader })
+	byLeader := lists.GroupBy(withLeader, func(q state.OffsetQuery) state.BrokerID { return q.Leader })
 	errs := map[state.BrokerID]error{}
 	var mu sync.Mutex
 	inParallel(len(byLeader), func(i int) {
@@ -124,15 +124,16 @@ func (c *Client) FirstRecords(ctx context.Context, s *state.Snapshot, queries []
 		defer mu.Unlock()
 		for tp, a := range answers {
 			switch {
-			case a.Offset < 0:
+			case a.Offset < 0: // The partition has no such record.
 				found[tp] = state.FirstRecord{}
 			case a.Timestamp > 0:
 				found[tp] = state.FirstRecord{Offset: a.Offset, At: time.UnixMilli(a.Timestamp)}
-			default: // Some clusters that are not Apache Kafka return no timestamp.
+			default: // Some clusters that are not Apache Kafka return no timestamp. That counts as no answer.
 				delete(answers, tp)
 			}
 		}
-		// Not every cluster can look up the newest record. The rate is then approximate.
+		// Not every cluster can look up the newest record. That is not an error: it only makes the partition's measured
+		// traffic approximate.
 		unanswered := lists.Filter(ofLeader, func(q state.OffsetQuery) bool {
 			return answers[q.TopicPartition] == nil && !q.Newest
 		})
@@ -295,7 +296,7 @@ func (c *Client) AddOffsets(ctx context.Context, s *state.Snapshot) error {
 	}
 	committed, unread := c.committedOffsets(ctx, s)
 	s.AddUnread(unread...)
-	noGroups := map[string]int64{}
+	noGroups := map[string]int64{} // A nil map would mean that the groups are unknown.
 	for tp, p := range s.Partitions {
 		if p.Offsets == nil || len(unread) > 0 {
 			continue
@@ -312,13 +313,14 @@ func (c *Client) AddOffsets(ctx context.Context, s *state.Snapshot) error {
 // this reading. It reads no records. Offsets that cannot be read are unknown, and are listed in
 // Unread. It returns an error only if ctx has ended.
 func (c *Client) AddLogOffsets(ctx context.Context, s *state.Snapshot) error {
-	// A rate compares sizes with offsets, so both must be read at the same moment.
+	// Traffic is calculated from sizes and offsets together, so both must be read at the same moment.
 	start := time.Now()
 	var reading sync.WaitGroup
 	reading.Go(func() { c.updateSizes(ctx, s) })
 	offsets, errs := c.partitionOffsets(ctx, s.OffsetQueries())
 	reading.Wait()
-	s.TakenAt = start.Add(time.Since(start) / 2).UTC().Truncate(time.Millisecond)
+	midpoint := start.Add(time.Since(start) / 2)
+	s.TakenAt = midpoint.UTC().Truncate(time.Millisecond)
 	addUnreadOffsets(s, errs)
 	for tp, p := range s.Partitions {
 		p.Offsets = nil
@@ -348,6 +350,7 @@ func (c *Client) addRemoteOffsets(ctx context.Context, s *state.Snapshot) {
 		for _, q := range ofLeader {
 			positions := s.Partition(q.TopicPartition).Offsets
 			if a := starts[q.TopicPartition]; a != nil && a.Offset >= 0 {
+				// Earliest was read first, and retention may have moved the start past it since.
 				positions.Start = new(min(a.Offset, positions.Earliest))
 			}
 			// Before Kafka 3.9, a broker can mistake lastUploadedOffset for a lookup by time. Its answer then has a
@@ -362,16 +365,16 @@ func (c *Client) addRemoteOffsets(ctx context.Context, s *state.Snapshot) {
 
 // updateSizes reads the sizes of the partitions again, from the leaders that reported them before.
 func (c *Client) updateSizes(ctx context.Context, s *state.Snapshot) {
-	led := map[state.BrokerID][]state.TopicPartition{}
+	byLeader := map[state.BrokerID][]state.TopicPartition{}
 	for _, q := range s.OffsetQueries() {
-		led[q.Leader] = append(led[q.Leader], q.TopicPartition)
+		byLeader[q.Leader] = append(byLeader[q.Leader], q.TopicPartition)
 	}
 	inParallel(len(s.Brokers), func(i int) {
 		id := s.Brokers[i].ID
-		if s.Brokers[i].LogDirs == nil || len(led[id]) == 0 {
+		if s.Brokers[i].LogDirs == nil || len(byLeader[id]) == 0 {
 			return
 		}
-		dirs, _ := c.logDirsOf(ctx, id, led[id]...) // After an error, the older sizes stay.
+		dirs, _ := c.logDirsOf(ctx, id, byLeader[id]...) // After an error, the older sizes stay.
 		for _, r := range dirs.Replicas {
 			if p := s.Partition(r.TopicPartition); p != nil && p.Leader == r.Broker && !r.Future {
 				p.Size = sizeOf(r.Bytes)
@@ -399,7 +402,10 @@ func (c *Client) Offsets(ctx context.Context, topic string) (map[int32]state.Off
 	offsets, errs := c.partitionOffsets(ctx, s.OffsetQueries())
 	if len(offsets) < len(t.Partitions) {
 		leaderErrs := slices.Collect(maps.Values(errs))
-		why := cmp.Or(cmp.Or(leaderErrs...), errors.New("a partition has no leader"))
+		why := errors.New("a partition has no leader")
+		if len(leaderErrs) > 0 {
+			why = leaderErrs[0]
+		}
 		return nil, fmt.Errorf("reading the offsets of topic %q: %w", topic, why)
 	}
 	out := map[int32]state.Offsets{}

@@ -51,11 +51,12 @@ func (c *Client) readVoters(ctx context.Context) ([]state.Voter, error) {
 // AddVoters sets s.Voters, or records in s.Unread why they could not be read.
 func (c *Client) AddVoters(ctx context.Context, s *state.Snapshot) {
 	// A KRaft controller that has just failed to answer is not waited for again. With ZooKeeper, Voters sends nothing.
-	err := state.ErrNoController
-	if !s.LacksController() || c.usesZooKeeper() {
-		s.Voters, err = c.Voters(ctx)
+	if s.LacksController() && !c.usesZooKeeper() {
+		s.AddUnread(state.NewUnread(state.PartQuorum, "", state.ErrNoController))
+		return
 	}
-	if err != nil {
+	var err error
+	if s.Voters, err = c.Voters(ctx); err != nil {
 		s.AddUnread(state.NewUnread(state.PartQuorum, "", err))
 	}
 }

@@ -52,6 +52,7 @@ func (c *Client) readFrom(id state.BrokerID) requester {
 		if errors.Is(err, connection.ErrClientClosed) && c.brokers.withID(id) != b {
 			return c.readFrom(id)(ctx, req)
 		}
+		// Fresh metadata can show that the broker is down, which says more than a missing answer.
 		if isUnanswered(err) && ctx.Err() == nil {
 			if _, _, err := c.liveBrokers(ctx); err == nil && c.brokers.withID(id) == nil {
 				return nil, notAlive(id)
@@ -63,7 +64,8 @@ func (c *Client) readFrom(id state.BrokerID) requester {
 
 // read sends a request to a broker. If the answer is late, it checks whether more brokers are affected.
 func (c *Client) read(ctx context.Context, b *connection.Broker, req kmsg.Request) (kmsg.Response, error) {
-	defer time.AfterFunc(hedgeAfter, func() { c.brokers.checkOutage(b) }).Stop()
+	lateTimer := time.AfterFunc(hedgeAfter, func() { c.brokers.checkOutage(b) })
+	defer lateTimer.Stop()
 	return b.Read(ctx, req, c.readTimeout())
 }
 
@@ -112,11 +114,11 @@ func (c *Client) readFromAny() requester {
 				switch cause := state.CauseOf(r.err); {
 				case r.err == nil:
 					return r.resp, nil
-				case cause.IsDenial() && refusal != nil:
+				case cause.IsDenial() && refusal != nil: // This is the second refusal.
 					return r.resp, r.err
 				case cause.IsDenial():
 					refusal = r.err
-				case cause == state.CauseTimeout: // Other brokers were asked during the wait.
+				case cause == state.CauseTimeout: // The brokers that were asked meanwhile have not answered either.
 					return nil, cmp.Or(refusal, r.err)
 				default:
 					noAnswer = cmp.Or(noAnswer, r.err)

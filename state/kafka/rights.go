@@ -45,10 +45,12 @@ func (c *Client) MissingRights(ctx context.Context, needed []state.Right) ([]sta
 		if !denied {
 			continue
 		}
-		// Without Describe on the cluster, Kafka reports no cluster rights at all, as seen on Kafka 4.4. Only Alter is
-		// then known to be missing, since it implies Describe.
+		// Without Describe on the cluster, Kafka reports no cluster rights at all, as seen on Kafka 4.4. The client may
+		// then have the needed right after all, so Describe is reported as missing in its place. The exception is Alter:
+		// a client with Alter would also have Describe, so Alter is certainly missing.
 		hidesClusterRights := onCluster != nil && *onCluster == 0
-		if hidesClusterRights && r.Topic == "" && r.Operation != state.OpAlter {
+		isClusterRight := r.Topic == ""
+		if hidesClusterRights && isClusterRight && r.Operation != state.OpAlter {
 			r = state.Right{Operation: state.OpDescribe}
 		}
 		if !slices.Contains(missing, r) {
@@ -136,7 +138,7 @@ func (c *Client) topicOperations(ctx context.Context, names []string) (map[strin
 	for _, t := range m.Topics {
 		switch t.ErrorCode {
 		case kerr.TopicAuthorizationFailed.Code:
-			operations[orEmpty(t.Topic)] = new(operationSet)
+			operations[orEmpty(t.Topic)] = new(operationSet) // Nothing is allowed.
 		case 0:
 			operations[orEmpty(t.Topic)] = reportedOperations(t.AuthorizedOperations)
 		}

@@ -31,9 +31,11 @@ func (c *Client) SnapshotOf(ctx context.Context, isWanted func(*state.Topic) boo
 		return nil, err
 	}
 	all := len(s.Topics)
-	s.Topics = slices.DeleteFunc(s.Topics, func(t state.Topic) bool { return isWanted != nil && !isWanted(&t) })
+	if isWanted != nil {
+		s.Topics = slices.DeleteFunc(s.Topics, func(t state.Topic) bool { return !isWanted(&t) })
+	}
+	isPartial := len(s.Topics) < all
 	addLogDirs := func(ctx context.Context, s *state.Snapshot) []state.Unread {
-		isPartial := len(s.Topics) < all
 		return c.addLogDirs(ctx, s, isPartial)
 	}
 	// The readers run in parallel. Each fills in different fields, and returns what it could not

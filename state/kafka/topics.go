@@ -87,17 +87,18 @@ func (c *Client) sendCreateTopics(
 }
 
 // checkFactor returns an error if the cluster would give a new topic a replication factor other
-// than the requested one. The second argument is the factor in the broker's answer, which brokers
-// report since Kafka 2.4 (KIP-525).
-func checkFactor(t state.NewTopic, given int16) error {
+// than the requested one. The argument reported is the factor in the broker's answer.
+func checkFactor(t state.NewTopic, reported int16) error {
 	wanted := t.ReplicationFactor
 	if len(t.Assignments) > 0 {
 		wanted = int16(len(t.Assignments[0]))
 	}
-	if wanted <= 0 || given <= 0 || given == wanted {
+	usesDefault := wanted <= 0
+	isUnknown := reported <= 0 // Brokers report the factor since Kafka 2.4 (KIP-525).
+	if usesDefault || isUnknown || reported == wanted {
 		return nil
 	}
-	message := fmt.Sprintf("the cluster would use replication_factor = %d, not %d", given, wanted)
+	message := fmt.Sprintf("the cluster would use replication_factor = %d, not %d", reported, wanted)
 	return kafkaError(kerr.InvalidReplicationFactor.Code, &message)
 }
 

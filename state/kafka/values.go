@@ -150,6 +150,7 @@ func describeDefaults(ctx context.Context, from requester) (entityValues, error)
 func sendDefaults(
 	ctx context.Context, to requester, alters []state.AlterValues, mode requestMode,
 ) (map[string]error, error) {
+	// The defaults are a single entity with the name "", so a request has only one item.
 	alter := state.AlterConfigs{Resource: clusterDefaults, Changes: alters[0].Changes}
 	results, err := sendConfigs(ctx, to, []state.AlterConfigs{alter}, mode)
 	if result, found := results[clusterDefaults]; found {

@@ -66,8 +66,8 @@ func (c *Client) writeTargets(
 	if b := c.brokers.withID(id); b != nil {
 		targets = append(targets, b)
 	}
-	lacksController := len(targets) == 0 // Other brokers are then the only ones left to try.
-	if broker == anyBroker && (!controllerOnly || lacksController) {
+	canTryOthers := !controllerOnly || len(targets) == 0 // If the controller is not alive, only the others are left.
+	if broker == anyBroker && canTryOthers {
 		others := lists.Filter(c.brokers.rankedAlive(), func(b *connection.Broker) bool { return b.ID != id })
 		targets = append(targets, others...)
 	}
@@ -84,19 +84,20 @@ func (c *Client) writeToFirst(targets []*connection.Broker) requester {
 		ctx, cancel := context.WithTimeout(ctx, c.writeTimeout())
 		defer cancel()
 		name := kmsg.NameForKey(req.Key())
-		var first error
+		var firstErr error
 		for _, b := range targets {
 			resp, err := b.Write(ctx, req, c.writeTimeout())
 			noAnswer, isNoAnswer := errors.AsType[*state.NoAnswerError](err)
-			switch {
-			case err == nil, errors.As(err, new(*state.Error)):
+			if err == nil || errors.As(err, new(*state.Error)) {
 				return resp, err
-			case !isNoAnswer || noAnswer.Sent:
+			}
+			isKnownUnsent := isNoAnswer && !noAnswer.Sent
+			if !isKnownUnsent {
 				return nil, &UncertainError{Request: name, Err: err}
 			}
-			first = cmp.Or(first, err)
+			firstErr = cmp.Or(firstErr, err)
 		}
-		return nil, fmt.Errorf("%s was not sent: %w", name, first)
+		return nil, fmt.Errorf("%s was not sent: %w", name, firstErr)
 	}
 }
 
@@ -198,7 +199,7 @@ func (w batchWriter[Item, Key]) writeBatch(
 }
 
 // checkAll returns an error for each item that must not be sent. That includes the second of two
-// items with the same key, because Kafka can apply only one and report success for both.
+// items with the same key, because Kafka might apply only one, yet report success for both.
 func (w batchWriter[Item, Key]) checkAll(items []Item) []error {
 	errs := make([]error, len(items))
 	seen := map[Key]bool{}
