@@ -55,20 +55,20 @@ func wireACL(acl state.ACL) kmsg.DeleteACLsResponseResultMatchingACL {
 
 // matchesACL reports whether a filter matches an ACL, as Kafka's class AclBindingFilter does.
 func matchesACL(f *kmsg.DeleteACLsRequestFilter, acl state.ACL) bool {
-	is := func(filter *string, value string) bool { return filter == nil || *filter == value }
-	if !is(f.Principal, acl.Principal) || !is(f.Host, acl.Host) {
+	accepts := func(filter *string, value string) bool { return filter == nil || *filter == value }
+	if !accepts(f.Principal, acl.Principal) || !accepts(f.Host, acl.Host) {
 		return false
 	}
 	w := wireACL(acl)
-	named := is(f.ResourceName, acl.Name)
+	nameMatches := accepts(f.ResourceName, acl.Name)
 	switch f.ResourcePatternType {
-	case kmsg.ACLResourcePatternTypeAny, w.ResourcePatternType: // The name alone decides.
-	case kmsg.ACLResourcePatternTypeMatch:
-		named = named || acl.Covers(state.Resource{Kind: acl.Kind, Name: *f.ResourceName})
+	case kmsg.ACLResourcePatternTypeAny, w.ResourcePatternType: // The comparison of the names, above, is enough.
+	case kmsg.ACLResourcePatternTypeMatch: // This type also finds the prefixes and wildcards that cover the name.
+		nameMatches = nameMatches || acl.Covers(state.Resource{Kind: acl.Kind, Name: *f.ResourceName})
 	default:
 		return false
 	}
-	return named &&
+	return nameMatches &&
 		(f.ResourceType == kmsg.ACLResourceTypeAny || f.ResourceType == w.ResourceType) &&
 		(f.Operation == kmsg.ACLOperationAny || f.Operation == w.Operation) &&
 		(f.PermissionType == kmsg.ACLPermissionTypeAny || f.PermissionType == w.PermissionType)
@@ -125,6 +125,7 @@ func ACLOf(w kmsg.CreateACLsRequestCreation) state.ACL {
 func createACLs(c *call, req *kmsg.CreateACLsRequest, resp *kmsg.CreateACLsResponse) {
 	c.saveCatalog()
 	for i, w := range req.Creations {
+		// The lowest values of these enums are UNKNOWN, ANY and, for patterns, MATCH. An ACL cannot have them.
 		isFilter := w.ResourceType <= kmsg.ACLResourceTypeAny || w.Operation <= kmsg.ACLOperationAny ||
 			w.PermissionType <= kmsg.ACLPermissionTypeAny || w.ResourcePatternType <= kmsg.ACLResourcePatternTypeMatch
 		err := c.aclError()

@@ -26,8 +26,9 @@ type limit struct {
 func (l *limit) share() float64 { return l.left / float64(l.copies) }
 
 // allocateBandwidth sets the rate of every copy by max-min fairness. Each limit is divided equally
-// among its copies. If another limit holds one copy below its share, the remaining copies divide
-// the rest. allocateBandwidth does nothing unless ratesStale is set.
+// among its copies. For example, three copies get 30 MB/s each of a link with 90 MB/s. If a throttle
+// holds one copy at 10 MB/s, the other two get 40 MB/s each. allocateBandwidth does nothing unless
+// ratesStale is set.
 func (c *cluster) allocateBandwidth() {
 	if !c.ratesStale {
 		return
@@ -55,15 +56,15 @@ func (c *cluster) allocateBandwidth() {
 			}
 		}
 		isBottleneck := func(l *limit) bool { return l.share() <= rate*(1+1e-9) } // The margin allows for rounding.
-		var open []*follower
+		var stillWaiting []*follower
 		for _, f := range waiting {
 			if !slices.ContainsFunc(f.limits, isBottleneck) {
-				open = append(open, f)
+				stillWaiting = append(stillWaiting, f)
 				continue
 			}
 			c.grantBandwidth(f, rate)
 		}
-		waiting = open
+		waiting = stillWaiting
 	}
 }
 
@@ -128,7 +129,8 @@ func (c *cluster) throttlesOf(p *partition, follower int32) (out []*limit) {
 	if p.topic.followerThrottled.lists(p.id, follower) {
 		out = append(out, &c.byID[follower].receiving.throttle)
 	}
-	return slices.DeleteFunc(out, func(l *limit) bool { return math.IsInf(l.left, 1) })
+	hasNoRate := func(l *limit) bool { return math.IsInf(l.left, 1) }
+	return slices.DeleteFunc(out, hasNoRate)
 }
 
 // throttledReplicas is a parsed list of throttled replicas.

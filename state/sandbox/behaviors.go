@@ -94,24 +94,24 @@ var errNoAssignments = refuse(kerr.InvalidRequest, "Manual partition assignment 
 // hostedTopic applies the behaviors to the request for a new topic. It returns the request that the
 // cluster carries out instead, or the cluster's refusal.
 func (c *cluster) hostedTopic(t kmsg.CreateTopicsRequestTopic) (kmsg.CreateTopicsRequestTopic, error) {
-	counts := t
+	unassigned := t // the same topic, with the choice of brokers left to the cluster
 	if len(t.ReplicaAssignment) > 0 {
-		counts.NumPartitions = int32(len(t.ReplicaAssignment))
-		counts.ReplicationFactor = int16(len(t.ReplicaAssignment[0].Replicas))
-		counts.ReplicaAssignment = nil
+		unassigned.NumPartitions = int32(len(t.ReplicaAssignment))
+		unassigned.ReplicationFactor = int16(len(t.ReplicaAssignment[0].Replicas))
+		unassigned.ReplicaAssignment = nil
 	}
-	otherFactor := counts.ReplicationFactor != FixedFactor
-	asksForDefault := counts.ReplicationFactor == -1
+	otherFactor := unassigned.ReplicationFactor != FixedFactor
+	asksForDefault := unassigned.ReplicationFactor == -1
 	switch {
 	case len(t.ReplicaAssignment) > 0 && c.behaves(RefuseAssignments):
 		return t, errNoAssignments
 	case otherFactor && !asksForDefault && c.behaves(RefuseFactor):
 		return t, refuse(kerr.PolicyViolation, "Topic replication factor must be %d", FixedFactor)
-	case otherFactor && (c.behaves(RefuseFactor) || c.behaves(ReplaceFactor)):
-		counts.ReplicationFactor = FixedFactor
-		return counts, nil
+	case asksForDefault && c.behaves(RefuseFactor), otherFactor && c.behaves(ReplaceFactor):
+		unassigned.ReplicationFactor = FixedFactor
+		return unassigned, nil
 	case c.behaves(IgnoreAssignments):
-		return counts, nil
+		return unassigned, nil
 	}
 	return t, nil
 }
@@ -148,6 +148,7 @@ func (c *cluster) refusesConfig(key string, value *string) bool {
 
 // listedReplicas returns the replicas of a partition as the cluster lists them in its responses.
 func (c *cluster) listedReplicas(p *partition, replicas []int32) []int32 {
+	// A broker that lags can pass an older list, to which p.removing does not apply.
 	if c.behaves(ListTargets) && len(p.removing) > 0 && slices.Equal(replicas, p.replicas) {
 		return without(replicas, p.removing)
 	}

@@ -90,7 +90,8 @@ func valueProblem(k *state.TopicConfig, value string) string {
 	if valid.Words != nil && slices.ContainsFunc(words, func(w string) bool { return !slices.Contains(valid.Words, w) }) {
 		return "String must be one of: " + strings.Join(valid.Words, ", ")
 	}
-	if valid.Min == valid.Max || value == valid.Also {
+	hasRange := valid.Min != valid.Max
+	if !hasRange || value == valid.Also {
 		return ""
 	}
 	n, _ := strconv.ParseFloat(strings.TrimSpace(value), 64)
@@ -140,11 +141,13 @@ func splitList(value string) []string {
 // deletes the override.
 func (c *cluster) checkTopicConfig(key string, value *string) error {
 	k := topicConfigs[key]
-	_, ofSnapshot := c.otherKeys[key]
+	_, isOnlyInSnapshot := c.otherKeys[key]
 	switch {
 	case c.refusesConfig(key, value):
 		return refuse(kerr.PolicyViolation, "Config %s cannot be changed in this cluster.", key)
-	case value == nil || ofSnapshot:
+	case value == nil:
+		return nil
+	case isOnlyInSnapshot: // The sandbox has no rules for such a key.
 		return nil
 	case k == nil:
 		return refuse(kerr.InvalidConfig, "Unknown topic config name: %s", key)
@@ -170,10 +173,11 @@ func checkBrokerConfig(key string, value *string, forAllBrokers bool) error {
 	case value == nil:
 		return nil
 	}
+	isNegativeLong := k.kind == state.TypeLong && strings.HasPrefix(strings.TrimSpace(*value), "-")
 	problem := typeProblem(typeOf(key), *value)
 	if inherited := inheritedFrom[key]; inherited != nil {
 		problem = valueProblem(inherited, *value)
-	} else if problem == "" && k.kind == state.TypeLong && strings.HasPrefix(strings.TrimSpace(*value), "-") {
+	} else if problem == "" && isNegativeLong {
 		problem = "Value must be at least 0"
 	}
 	if problem != "" {
@@ -240,11 +244,11 @@ func (c *cluster) checkCombination(t *topic, changes map[string]*string) error {
 		if value != nil {
 			return *value, true
 		}
-		of := t
+		source := t
 		if changed {
-			of = &topic{} // The override is deleted, so the value is that of a topic without overrides.
+			source = &topic{} // The override is deleted, so the value is that of a topic without overrides.
 		}
-		effective, _ := c.topicValue(of, key, nil)
+		effective, _ := c.topicValue(source, key, nil)
 		return effective, true
 	}
 	wasTiered := strings.EqualFold(t.overrides[state.RemoteStorage], "true")

@@ -132,8 +132,9 @@ func (c *call) defaultEntries() (out []configEntry) {
 func brokerEntry(name string, set []setting) configEntry {
 	kind := typeOf(name)
 	e := entry(name, kind, set)
-	e.ReadOnly = kind == "" || brokerConfigs[name].readOnly
-	if kind == "" {
+	isUnknown := kind == ""
+	e.ReadOnly = isUnknown || brokerConfigs[name].readOnly
+	if isUnknown {
 		e.IsSensitive = true
 		e.Value = nil
 		e.ConfigSynonyms = nil
@@ -247,7 +248,7 @@ func (c *call) overridesOf(r *kmsg.IncrementalAlterConfigsRequestResource) (*top
 		return t, t.overrides, nil
 	case r.ResourceType != kmsg.ConfigResourceTypeBroker:
 		return nil, nil, refuse(kerr.InvalidRequest, "Unsupported resource type: %d", r.ResourceType)
-	case r.ResourceName == "":
+	case r.ResourceName == "": // the defaults for all brokers
 		return nil, c.defaults, c.valuesError(state.BrokerDefaults)
 	}
 	return nil, c.broker.dynamic, c.checkOwnID(r.ResourceName, "Unexpected broker id, expected %d, but received %s")
@@ -260,8 +261,8 @@ func (t *topic) configsChanged(changed map[string]*string) {
 		return
 	}
 	for _, p := range t.partitions {
-		// A new min ISR clears the eligible leader replicas, unless no other replica could lead
-		// (KIP-966).
+		// A new min ISR clears the eligible leader replicas (KIP-966). If the ISR is empty, they stay,
+		// since only they can lead.
 		if len(p.isr) > 0 {
 			p.elr = nil
 		}

@@ -182,11 +182,11 @@ func (s *Sandbox) ForeignConfig(r state.ConfigResource, key string, value *strin
 		disturbance.Topic = r.Name
 	}
 	c.reportDisturbance(disturbance)
-	x := kmsg.NewIncrementalAlterConfigsRequestResourceConfig()
-	x.Name = key
-	x.Value = value
+	change := kmsg.NewIncrementalAlterConfigsRequestResourceConfig()
+	change.Name = key
+	change.Value = value
 	if value == nil {
-		x.Op = kmsg.IncrementalAlterConfigOpDelete
+		change.Op = kmsg.IncrementalAlterConfigOpDelete
 	}
 	foreign := s.foreignCall(c)
 	for _, b := range c.brokers {
@@ -196,12 +196,15 @@ func (s *Sandbox) ForeignConfig(r state.ConfigResource, key string, value *strin
 	}
 	const validateOnly = false
 	return foreign.alter(&kmsg.IncrementalAlterConfigsRequestResource{
-		ResourceType: kmsg.ConfigResourceType(r.Type), ResourceName: r.Name, Configs: []configChange{x},
+		ResourceType: kmsg.ConfigResourceType(r.Type), ResourceName: r.Name, Configs: []configChange{change},
 	}, validateOnly)
 }
 
-// foreignCall returns a call to any live broker.
+// foreignCall returns a call to the first live broker, or to the first broker if none is alive.
 func (s *Sandbox) foreignCall(c *cluster) *call {
-	at := slices.IndexFunc(c.brokers, func(b *broker) bool { return !b.fenced })
-	return &call{cluster: c, sandbox: s, broker: c.brokers[max(at, 0)]}
+	receiver := c.brokers[0]
+	if live := c.live(); len(live) > 0 {
+		receiver = live[0]
+	}
+	return &call{cluster: c, sandbox: s, broker: receiver}
 }

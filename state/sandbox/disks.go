@@ -20,10 +20,10 @@ type logDir struct {
 	path   string
 	// total is the size of the volume in bytes, or -1 if it is unknown.
 	total int64
-	// usable is the free space when it was last set, or -1 if it is unknown. base is the number of bytes used at that
-	// time. logDir.free computes the current free space from both.
-	usable int64
-	base   float64
+	// initialFree is the free space that the snapshot or SetLogDir has set, or -1 if it is unknown.
+	initialFree int64
+	// initialUsed is the value that the field used had at that time.
+	initialUsed float64
 	// The field used is the total bytes of the replicas in this directory.
 	used float64
 	// inflow is the bytes per second that copies write here. allocateBandwidth sets it.
@@ -59,16 +59,19 @@ func (d *logDir) reclaim(now time.Time) {
 	}
 }
 
+// growth returns by how many bytes the directory has grown since initialFree was set.
+func (d *logDir) growth() int64 { return int64(d.used - d.initialUsed) }
+
 // free returns the bytes left on a directory, and false if that is unknown.
 func (d *logDir) free() (int64, bool) {
-	if d.usable < 0 {
+	if d.initialFree < 0 {
 		return -1, false
 	}
-	return max(0, d.usable-int64(d.used-d.base)), true
+	return max(0, d.initialFree-d.growth()), true
 }
 
 // overflows reports whether more was written than fits.
-func (d *logDir) overflows() bool { return d.usable >= 0 && int64(d.used-d.base) > d.usable }
+func (d *logDir) overflows() bool { return d.initialFree >= 0 && d.growth() > d.initialFree }
 
 func (d *logDir) cordoned() bool {
 	paths := splitList(cmp.Or(d.broker.dynamic[state.CordonConfig], d.broker.static[state.CordonConfig]))
@@ -215,7 +218,8 @@ func (c *cluster) shareDirRate(b *broker) {
 	for _, f := range b.futures {
 		f.rate = 0
 		if b.running && !f.p.stalled {
-			f.rate = max(0, rate/float64(len(b.futures))-f.p.turnover)
+			share := rate / float64(len(b.futures))
+			f.rate = max(0, share-f.p.turnover) // Retention deletes from the copy, too.
 		}
 		f.to.inflow += f.rate
 	}
@@ -228,7 +232,8 @@ func (c *cluster) copyFutures(b *broker, seconds float64) {
 		got := min(f.rate*seconds, f.missing())
 		f.bytes += got
 		f.to.used += got
-		if f.rate > 0 && f.missing() < 1 && !f.to.overflows() {
+		hasCaughtUp := f.rate > 0 && f.missing() < 1
+		if hasCaughtUp && !f.to.overflows() {
 			c.dropLog(f.p, b.id)
 			f.to.add(f.p)
 			f.to.used += float64(f.p.bytesAt(b.id))
@@ -244,8 +249,8 @@ func (s *Sandbox) SetDisk(id state.BrokerID, usable int64) error { return s.SetL
 // the broker's first log directory. SetLogDir fails if the broker or the log directory does not exist.
 func (s *Sandbox) SetLogDir(id state.BrokerID, path string, usable int64) error {
 	return s.onLogDir(id, path, func(c *cluster, d *logDir) {
-		d.usable = usable
-		d.base = d.used
+		d.initialFree = usable
+		d.initialUsed = d.used
 		d.total = max(d.total, usable+int64(d.used))
 		c.ratesStale = true
 	})

@@ -89,7 +89,7 @@ func (s *Sandbox) matchFaults(broker int32, r received) (effect Fault) {
 			c.lastFault = c.now
 		}
 		for _, b := range c.brokers {
-			if f.Outage != NoOutage && (f.Brokers == nil || slices.Contains(f.Brokers, state.BrokerID(b.id))) {
+			if f.Outage != NoOutage && f.selectsBroker(state.BrokerID(b.id)) {
 				c.Network.Fail(b.address(), f.Outage)
 			}
 		}
@@ -107,9 +107,15 @@ func (s *Sandbox) matchFaults(broker int32, r received) (effect Fault) {
 
 func (f *Fault) matches(broker state.BrokerID, r received) bool {
 	rightKey := f.Key == r.key || f.Key == AnyKey
-	rightBroker := f.Brokers == nil || slices.Contains(f.Brokers, broker)
 	usedUp := f.Times > 0 && f.hits >= f.Times
-	return rightKey && rightBroker && !usedUp && (f.Only == nil || f.Only(r.request))
+	if !rightKey || !f.selectsBroker(broker) || usedUp {
+		return false
+	}
+	return f.Only == nil || f.Only(r.request)
+}
+
+func (f *Fault) selectsBroker(id state.BrokerID) bool {
+	return f.Brokers == nil || slices.Contains(f.Brokers, id)
 }
 
 // isUnsupported reports whether a fault makes the brokers act as if they did not support a request.
@@ -153,9 +159,9 @@ func (s *Sandbox) HideConfig(key string, delay time.Duration, reads int) {
 // saveOldConfig must be called before a config changes. If HideConfig applies to the key, it saves
 // the value that readers see now.
 func (c *call) saveOldConfig(kind kmsg.ConfigResourceType, name, key string) {
-	for _, h := range c.sandbox.configDelays {
-		k := hiddenKey{kind: kind, name: name, key: key}
-		if h.key != key {
+	k := hiddenKey{kind: kind, name: name, key: key}
+	for _, rule := range c.sandbox.configDelays {
+		if rule.key != key {
 			continue
 		}
 		hidden := c.sandbox.hidden[k]
@@ -167,8 +173,8 @@ func (c *call) saveOldConfig(kind kmsg.ConfigResourceType, name, key string) {
 				hidden.old = &entries[at]
 			}
 		}
-		hidden.until = c.now.Add(h.delay)
-		hidden.reads = h.reads
+		hidden.until = c.now.Add(rule.delay)
+		hidden.reads = rule.reads
 	}
 }
 

@@ -13,8 +13,7 @@ import (
 // group. groups.go has the group's state.
 
 // await polls the given function, with the sandbox locked, until it returns true. It returns false
-// if the sandbox is closed first. The caller must not hold the lock before the call, and holds it
-// afterwards.
+// if the sandbox is closed first. Call it without the lock. It returns with the lock held.
 func (c *call) await(ready func() bool) bool {
 	for {
 		c.sandbox.mu.Lock()
@@ -72,10 +71,10 @@ func joinGroup(c *call, req *kmsg.JoinGroupRequest, resp *kmsg.JoinGroupResponse
 		g.startRebalance()
 		m.joined = true
 		generation := g.generation
-		if !c.awaitGroup(g, m, func() bool { return g.generation > generation || g.member(m.id) != m }) {
+		if !c.awaitGroup(g, m, func() bool { return g.generation > generation || g.hasLeft(m) }) {
 			return
 		}
-		if g.member(m.id) != m {
+		if g.hasLeft(m) {
 			resp.ErrorCode = kerr.UnknownMemberID.Code
 			return
 		}
@@ -108,7 +107,7 @@ func (m *member) hasProtocols(protocols []kmsg.JoinGroupRequestProtocol) bool {
 func (c *call) joiningMember(g *group, req *kmsg.JoinGroupRequest) (*member, int16) {
 	others := slices.DeleteFunc(g.active(), func(m *member) bool { return m.id == req.MemberID })
 	sharesProtocol := slices.ContainsFunc(req.Protocols, func(p kmsg.JoinGroupRequestProtocol) bool {
-		return !slices.ContainsFunc(others, func(m *member) bool { return m.metadata(p.Name) == nil })
+		return allSupport(others, p.Name)
 	})
 	typeDiffers := len(others) > 0 && g.protocolType != req.ProtocolType
 	if !sharesProtocol || req.ProtocolType == "" || typeDiffers {
@@ -161,10 +160,10 @@ func syncGroup(c *call, req *kmsg.SyncGroupRequest, resp *kmsg.SyncGroupResponse
 		g.state = groupStable
 	}
 	c.awaitGroup(g, m, func() bool {
-		return g.state != groupCompleting || g.generation != req.Generation || g.member(m.id) != m
+		return g.state != groupCompleting || g.generation != req.Generation || g.hasLeft(m)
 	})
 	switch {
-	case g.member(m.id) != m:
+	case g.hasLeft(m):
 		resp.ErrorCode = kerr.UnknownMemberID.Code
 	case g.state != groupStable || g.generation != req.Generation:
 		resp.ErrorCode = kerr.RebalanceInProgress.Code

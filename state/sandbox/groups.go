@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"ballast/internal/lists"
 	"ballast/state"
 )
 
@@ -113,6 +114,9 @@ func (g *group) member(id string) *member {
 	return nil
 }
 
+// hasLeft reports whether a member is no longer in the group.
+func (g *group) hasLeft(m *member) bool { return g.member(m.id) != m }
+
 // newID makes a member id as Kafka does: the client id with a unique suffix.
 func (g *group) newID(client string) string {
 	g.idsIssued++
@@ -148,7 +152,7 @@ func (g *group) advance(now time.Time) {
 // leave removes the members for which the given function returns true, and starts a rebalance for
 // the others. It reports whether it removed any.
 func (g *group) leave(who func(*member) bool) bool {
-	leaving := slices.DeleteFunc(slices.Clone(g.members), func(m *member) bool { return !who(m) })
+	leaving := lists.Filter(g.members, who)
 	g.members = slices.DeleteFunc(g.members, func(m *member) bool { return slices.Contains(leaving, m) })
 	if slices.ContainsFunc(leaving, func(m *member) bool { return !m.pending }) {
 		g.startRebalance()
@@ -189,7 +193,7 @@ func selectProtocol(all []*member) string {
 	votes := map[string]int{}
 	for _, m := range all {
 		for _, p := range m.protocols {
-			if !slices.ContainsFunc(all, func(o *member) bool { return o.metadata(p.Name) == nil }) {
+			if allSupport(all, p.Name) {
 				votes[p.Name]++
 				break
 			}
@@ -204,7 +208,11 @@ func selectProtocol(all []*member) string {
 	return best
 }
 
-// metadata returns a member's metadata for a protocol, or nil if it does not support it.
+func allSupport(members []*member, protocol string) bool {
+	return lists.All(members, func(m *member) bool { return m.metadata(protocol) != nil })
+}
+
+// metadata returns a member's metadata for a protocol, or nil if the member does not support the protocol.
 func (m *member) metadata(protocol string) []byte {
 	for _, p := range m.protocols {
 		if p.Name == protocol {
@@ -234,17 +242,17 @@ func describeGroups(c *call, req *kmsg.DescribeGroupsRequest, resp *kmsg.Describ
 			g.describeSimulatedMembers(out)
 		}
 		for _, m := range g.active() {
-			x := kmsg.DescribeGroupsResponseGroupMember{
+			described := kmsg.DescribeGroupsResponseGroupMember{
 				MemberID:   m.id,
 				InstanceID: m.instance,
 				ClientID:   m.client,
 				ClientHost: m.host,
 			}
 			if g.state == groupStable {
-				x.ProtocolMetadata = m.metadata(g.protocol)
-				x.MemberAssignment = m.assigned
+				described.ProtocolMetadata = m.metadata(g.protocol)
+				described.MemberAssignment = m.assigned
 			}
-			out.Members = append(out.Members, x)
+			out.Members = append(out.Members, described)
 		}
 	}
 }

@@ -47,15 +47,17 @@ func (h *history[T]) save(c *cluster, present func() T) {
 	if c.longestLag() == 0 {
 		return
 	}
-	*h = h.after(c.now.Add(-c.longestLag()))
-	isSaved := len(*h) > 0 && (*h)[len(*h)-1].replacedAt.Equal(c.now)
+	stillShown := h.after(c.now.Add(-c.longestLag()))
+	// If several changes happen at the same moment, only the state before the first one is ever shown.
+	isSaved := len(stillShown) > 0 && stillShown[len(stillShown)-1].replacedAt.Equal(c.now)
 	if !isSaved {
-		*h = append(*h, pastState[T]{state: present(), replacedAt: c.now})
+		stillShown = append(stillShown, pastState[T]{state: present(), replacedAt: c.now})
 	}
+	*h = stillShown
 }
 
-// after returns the states that were replaced after a moment. The first of them was valid at that moment. If there is
-// none, the present state was.
+// after returns the states that were replaced after a moment. The first of them was valid at that moment. An empty
+// result means that nothing has changed since.
 func (h history[T]) after(moment time.Time) history[T] {
 	for len(h) > 0 && !h[0].replacedAt.After(moment) {
 		h = h[1:]
@@ -84,7 +86,7 @@ func (c *cluster) laggingMetadata(p *partition, lag time.Duration) partitionMeta
 	return p.metadata()
 }
 
-// catalog is the metadata apart from the state of each partition. Its fields are copies of those of the cluster.
+// catalog is a copy of the cluster's topics, configs, ACLs and plain values. Each partition has its own history.
 type catalog struct {
 	names    []string
 	topics   map[string]*topic

@@ -16,7 +16,7 @@ import (
 // updateFollowers makes p.followers match the replicas that are out of sync. Each new follower
 // starts with the given number of bytes.
 func (c *cluster) updateFollowers(p *partition, bytes float64) {
-	kept := p.followers[:0:0] // Without capacity, appending cannot overwrite the list.
+	var kept []*follower
 	for _, f := range p.followers {
 		if slices.Contains(p.replicas, f.broker) && !slices.Contains(p.isr, f.broker) {
 			kept = append(kept, f)
@@ -49,14 +49,14 @@ func (c *cluster) joinISR(f *follower) {
 		return
 	}
 	p.isr = with(p.isr, f.broker)
-	c.clearELR(p)
+	c.trimELR(p)
 	c.updateFollowers(p, 0)
 	c.completeMove(p)
 }
 
-// clearELR empties the eligible leader replicas once the ISR has reached the min ISR (KIP-966).
-// Until then, it only removes those that are in the ISR.
-func (c *cluster) clearELR(p *partition) {
+// trimELR removes the members of the ISR from the eligible leader replicas. Once the ISR has reached
+// the min ISR, it removes all eligible leader replicas (KIP-966).
+func (c *cluster) trimELR(p *partition) {
 	if len(p.isr) >= min(c.minISR(p.topic), len(p.replicas)) {
 		p.elr = nil
 	} else {
@@ -94,7 +94,7 @@ func (c *cluster) leaveISR(p *partition, id int32) {
 	otherELR := without(p.elr, []int32{id})
 	p.elr = with(otherELR, id)
 	p.isr = without(p.isr, []int32{id})
-	c.clearELR(p)
+	c.trimELR(p)
 	c.updateFollowers(p, float64(p.size))
 	p.follower(id).inSyncAt = c.now
 }
@@ -143,7 +143,7 @@ func (c *cluster) electOutsideISR(p *partition, id int32) {
 	}
 	p.size = size
 	p.isr = []int32{id}
-	c.clearELR(p)
+	c.trimELR(p)
 	c.updateFollowers(p, float64(size))
 }
 

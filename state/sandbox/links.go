@@ -34,7 +34,7 @@ type direction struct {
 	clients float64
 	// The field copies is the traffic of the replicas that are out of sync.
 	copies float64
-	// link is the bandwidth that clients leave for copies.
+	// link is the part of the broker's link that clients leave for copies.
 	link limit
 	// unthrottled is Options.CopyRate, which limits the copies that no throttle applies to.
 	unthrottled limit
@@ -77,7 +77,9 @@ func (b *broker) linkDelay() time.Duration {
 	const maxLoad = float64(maxReplicaLag / fullDelay) // This caps the delay at maxReplicaLag.
 	queue := float64(fullDelay) * min(load, maxLoad)
 	if load < 1 {
-		queue = min(queue, float64(halfFullDelay)*load/(1-load))
+		// The M/M/1 wait grows without bound near full load. There, the linear delay above takes over.
+		mm1Wait := float64(halfFullDelay) * load / (1 - load)
+		queue = min(queue, mm1Wait)
 	}
 	return idleDelay + time.Duration(queue)
 }
@@ -93,8 +95,12 @@ func (s *Sandbox) WideLink(copyRate int64) int64 {
 	for _, b := range c.brokers {
 		busiest = max(busiest, b.sending.clients, b.receiving.clients)
 	}
-	needed := min(2*(float64(copyRate)+3*busiest), math.MaxInt64/2)
-	return tenGigabits * max(1, int64(math.Ceil(needed/tenGigabits)))
+	const headroom = 2
+	const maxSpeed = math.MaxInt64 / 2 // Rounding up must not overflow.
+	peak := float64(copyRate) + 3*busiest
+	needed := min(headroom*peak, maxSpeed)
+	multiple := max(1, int64(math.Ceil(needed/tenGigabits)))
+	return multiple * tenGigabits
 }
 
 // SetLink sets the speed of the brokers' links, which must be above 0. Without ids, it sets the links of all brokers.

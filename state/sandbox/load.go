@@ -68,7 +68,7 @@ func load(o Options) (*cluster, error) {
 	}
 	for _, b := range c.brokers {
 		for _, d := range b.dirs {
-			d.base = d.used
+			d.initialUsed = d.used
 		}
 	}
 	return c, nil
@@ -123,18 +123,18 @@ func (b *broker) loadDirs(from *state.Broker) {
 	var cordoned []string
 	for _, d := range from.LogDirs {
 		b.dirs = append(b.dirs, &logDir{
-			broker:  b,
-			path:    d.Path,
-			total:   sizeOr(d.Total, -1),
-			usable:  sizeOr(d.Usable, -1),
-			offline: d.Offline,
+			broker:      b,
+			path:        d.Path,
+			total:       sizeOr(d.Total, -1),
+			initialFree: sizeOr(d.Usable, -1),
+			offline:     d.Offline,
 		})
 		if d.Cordoned {
 			cordoned = append(cordoned, d.Path)
 		}
 	}
 	if len(b.dirs) == 0 {
-		b.dirs = []*logDir{{broker: b, path: fmt.Sprintf("/var/lib/kafka/broker-%d", b.id), total: -1, usable: -1}}
+		b.dirs = []*logDir{{broker: b, path: fmt.Sprintf("/var/lib/kafka/broker-%d", b.id), total: -1, initialFree: -1}}
 	}
 	if len(cordoned) > 0 && from.Config[state.CordonConfig].Value == "" {
 		b.dynamic[state.CordonConfig] = strings.Join(cordoned, ",")
@@ -252,9 +252,12 @@ func (p *partition) loadOffsets(from *state.Partition, fromTopic *state.Topic) {
 	const maxRecordSize = 1 << 20
 	l := &p.log
 	if o := from.Offsets; o != nil {
-		l.start, l.remote = o.Earliest, o.Earliest-fromTopic.StartOf(from)
-		if records := o.Latest - o.Earliest; records > p.size/maxRecordSize {
-			l.end, l.recordSize = o.Latest, p.size/records
+		l.start = o.Earliest
+		l.remote = o.Earliest - fromTopic.StartOf(from)
+		records := o.Latest - o.Earliest
+		if isPlausible := records > p.size/maxRecordSize; isPlausible {
+			l.end = o.Latest
+			l.recordSize = p.size / records
 			return
 		}
 	} else if p.skipped > 0 {
@@ -274,8 +277,8 @@ func (c *cluster) loadFollowers(p *partition, copied map[state.BrokerID]int64) {
 	for _, f := range p.followers {
 		f.visibleAt = time.Time{}
 		f.startAt = time.Time{}
-		if _, shown := copied[state.BrokerID(f.broker)]; shown || slices.Contains(p.adding, f.broker) {
-			f.bytes = float64(min(copied[state.BrokerID(f.broker)], p.size))
+		if bytes, shown := copied[state.BrokerID(f.broker)]; shown || slices.Contains(p.adding, f.broker) {
+			f.bytes = float64(min(bytes, p.size))
 		}
 	}
 	p.skipTiered()

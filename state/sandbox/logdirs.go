@@ -87,12 +87,13 @@ func (c *call) describeReplica(p *partition, d *logDir) (out kmsg.DescribeLogDir
 	if !slices.Contains(p.dirs, d) {
 		return out, false
 	}
-	out.Size = max(0, p.bytesAt(d.broker.id)-d.lacks(p))
+	out.Size = max(0, p.bytesAt(d.broker.id)-d.skippedBytes(p))
 	f := p.follower(d.broker.id)
 	if f != nil && !f.caughtUp {
 		out.Size -= out.Size % c.SizeStep
 	}
-	return out, f == nil || !c.now.Before(f.visibleAt)
+	isTooNew := f != nil && c.now.Before(f.visibleAt)
+	return out, !isTooNew
 }
 
 func alterLogDirs(c *call, req *kmsg.AlterReplicaLogDirsRequest, resp *kmsg.AlterReplicaLogDirsResponse) {
@@ -136,7 +137,7 @@ func (c *call) alterLogDir(tp state.TopicPartition, path string) int16 {
 		return kerr.KafkaStorageError.Code
 	case to.cordoned():
 		return kerr.InvalidReplicaAssignment.Code // Kafka refuses this even if it would cancel a move.
-	case p == nil:
+	case p == nil: // In this case and the next, the broker answers with an error, but remembers the choice.
 		b.chosenDirs[tp] = to
 		return kerr.UnknownTopicOrPartition.Code
 	case !slices.Contains(p.replicas, b.id):

@@ -69,15 +69,15 @@ func (c *call) showTopic(t *topic, out *kmsg.MetadataResponseTopic) {
 	out.Partitions = make([]kmsg.MetadataResponseTopicPartition, len(t.partitions))
 	for i, p := range t.partitions {
 		m := &out.Partitions[i]
-		v := c.laggingMetadata(p, c.broker.lag)
+		shown := c.laggingMetadata(p, c.broker.lag)
 		m.Partition = p.id
-		m.Leader = v.leader
-		m.LeaderEpoch = v.epoch
-		m.Replicas = v.replicas
-		m.ISR = v.isr
-		m.OfflineReplicas = c.offline(p, v.replicas)
+		m.Leader = shown.leader
+		m.LeaderEpoch = shown.epoch
+		m.Replicas = shown.replicas
+		m.ISR = shown.isr
+		m.OfflineReplicas = c.offline(p, shown.replicas)
 		c.hideReplicas(p, m)
-		if v.leader < 0 {
+		if shown.leader < 0 {
 			m.ErrorCode = kerr.LeaderNotAvailable.Code
 		}
 	}
@@ -174,7 +174,8 @@ func describeTopicPartitions(
 				out.Partitions = append(out.Partitions, c.describePartition(p))
 			}
 		}
-		if len(out.Partitions) > 0 || resp.NextCursor == nil {
+		startsOnNextPage := resp.NextCursor != nil && len(out.Partitions) == 0
+		if !startsOnNextPage {
 			resp.Topics = append(resp.Topics, out)
 		}
 		if resp.NextCursor != nil {
@@ -184,18 +185,18 @@ func describeTopicPartitions(
 }
 
 func (c *call) describePartition(p *partition) kmsg.DescribeTopicPartitionsResponseTopicPartition {
-	v := c.laggingMetadata(p, c.broker.lag)
+	shown := c.laggingMetadata(p, c.broker.lag)
 	out := kmsg.DescribeTopicPartitionsResponseTopicPartition{
 		Partition:              p.id,
-		LeaderID:               v.leader,
-		LeaderEpoch:            v.epoch,
-		Replicas:               v.replicas,
-		ISR:                    v.isr,
-		OfflineReplicas:        c.offline(p, v.replicas),
-		EligibleLeaderReplicas: state.NotNil(v.elr),
+		LeaderID:               shown.leader,
+		LeaderEpoch:            shown.epoch,
+		Replicas:               shown.replicas,
+		ISR:                    shown.isr,
+		OfflineReplicas:        c.offline(p, shown.replicas),
+		EligibleLeaderReplicas: state.NotNil(shown.elr),
 		LastKnownELR:           []int32{},
 	}
-	if v.leader < 0 {
+	if shown.leader < 0 {
 		out.ErrorCode = kerr.LeaderNotAvailable.Code
 	}
 	return out
@@ -213,8 +214,8 @@ func describeQuorum(c *call, _ *kmsg.DescribeQuorumRequest, resp *kmsg.DescribeQ
 	}
 	member := func(id int32) kmsg.DescribeQuorumResponseTopicPartitionReplicaState {
 		lagging := state.Voter{ID: state.BrokerID(id), CaughtUp: false}
-		isOnlyController := c.Snapshot.Broker(lagging.ID) == nil
-		if isOnlyController && slices.Contains(c.Snapshot.Voters, lagging) {
+		isDedicatedController := c.Snapshot.Broker(lagging.ID) == nil
+		if isDedicatedController && slices.Contains(c.Snapshot.Voters, lagging) {
 			return kmsg.DescribeQuorumResponseTopicPartitionReplicaState{
 				ReplicaID:             id,
 				LastFetchTimestamp:    -1,
@@ -263,7 +264,8 @@ func describeScram(
 
 func listConfigResources(c *call, req *kmsg.ListConfigResourcesRequest, resp *kmsg.ListConfigResourcesResponse) {
 	add := func(kind kmsg.ConfigResourceType, name string) {
-		if req.Version >= 1 && (len(req.ResourceTypes) == 0 || slices.Contains(req.ResourceTypes, int8(kind))) {
+		isAsked := len(req.ResourceTypes) == 0 || slices.Contains(req.ResourceTypes, int8(kind))
+		if req.Version >= 1 && isAsked { // Version 0 lists only client metrics.
 			resource := kmsg.ListConfigResourcesResponseConfigResource{Name: name, Type: int8(kind)}
 			resp.ConfigResources = append(resp.ConfigResources, resource)
 		}

@@ -17,6 +17,9 @@ import (
 // noEvent is the time of something that is not going to happen.
 var noEvent time.Time
 
+// isDue reports whether the time of an event has come.
+func (c *cluster) isDue(event time.Time) bool { return !event.IsZero() && !event.After(c.now) }
+
 // broker is a node of the cluster. The field running is the state of its process, and the field
 // fenced is the controller's view of it. After a crash, that view lags by the session timeout.
 type broker struct {
@@ -102,9 +105,9 @@ type partition struct {
 	// growth is the bytes per second by which producers make the partition grow; see
 	// Sandbox.Traffic.
 	growth float64
-	// grown is the fraction of a byte that producers have added, and that the field size does not
+	// partialByte is the fraction of a byte that producers have added, and that the field size does not
 	// include yet.
-	grown float64
+	partialByte float64
 	// turnover is the bytes per second that producers add and retention deletes; see traffic.go.
 	turnover float64
 	// turnedAt is the time up to which the log's offsets include the turnover.
@@ -190,7 +193,10 @@ func without(list, drop []int32) []int32 {
 func with(list []int32, id int32) []int32 { return append(slices.Clip(list), id) }
 
 // intersect returns the ids of the first list that are also in the second, in order.
-func intersect(list, other []int32) []int32 { return without(list, without(list, other)) }
+func intersect(list, other []int32) []int32 {
+	onlyInList := without(list, other)
+	return without(list, onlyInList)
+}
 
 func containsAll(list, want []int32) bool { return len(without(want, list)) == 0 }
 

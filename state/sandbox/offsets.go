@@ -18,28 +18,28 @@ func findCoordinator(c *call, req *kmsg.FindCoordinatorRequest, resp *kmsg.FindC
 		resp.Coordinators = []kmsg.FindCoordinatorResponseCoordinator{{Key: req.CoordinatorKey}}
 	}
 	for i := range resp.Coordinators {
-		x := &resp.Coordinators[i]
-		x.NodeID = -1
-		b := c.coordinator(x.Key)
+		item := &resp.Coordinators[i]
+		item.NodeID = -1
+		b := c.coordinator(item.Key)
 		switch {
-		case req.CoordinatorType != 0:
-			x.ErrorCode = kerr.InvalidRequest.Code
-		case x.Key == "":
-			x.ErrorCode = kerr.InvalidGroupID.Code
+		case req.CoordinatorType != 0: // Type 0 is the coordinator of a group.
+			item.ErrorCode = kerr.InvalidRequest.Code
+		case item.Key == "":
+			item.ErrorCode = kerr.InvalidGroupID.Code
 		case b == nil:
-			x.ErrorCode = kerr.CoordinatorNotAvailable.Code
+			item.ErrorCode = kerr.CoordinatorNotAvailable.Code
 		default:
-			x.NodeID = b.id
-			x.Host = b.host
-			x.Port = b.port
+			item.NodeID = b.id
+			item.Host = b.host
+			item.Port = b.port
 		}
 	}
 	if req.Version < 4 {
-		x := resp.Coordinators[0]
-		resp.ErrorCode = x.ErrorCode
-		resp.NodeID = x.NodeID
-		resp.Host = x.Host
-		resp.Port = x.Port
+		item := resp.Coordinators[0]
+		resp.ErrorCode = item.ErrorCode
+		resp.NodeID = item.NodeID
+		resp.Host = item.Host
+		resp.Port = item.Port
 	}
 }
 

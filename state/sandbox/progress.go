@@ -32,7 +32,8 @@ func (c *cluster) advance(to time.Time) {
 // tick advances the cluster to its next event, or to the given moment if that is sooner.
 func (c *cluster) tick(to time.Time) {
 	if c.Observer != nil {
-		defer c.Observer.Tick(View{c})()
+		afterTick := c.Observer.Tick(View{c})
+		defer afterTick()
 	}
 	c.allocateBandwidth()
 	next := c.nextEvent(to)
@@ -71,12 +72,13 @@ func (c *cluster) nextEvent(to time.Time) time.Time {
 				consider(d.deleted[0].until)
 			}
 			if free, known := d.free(); known && d.inflow > 0 {
-				consider(c.after(float64(free+1) / d.inflow))
+				bytesToOverflow := float64(free + 1)
+				consider(c.after(bytesToOverflow / d.inflow))
 			}
 		}
 		for _, f := range b.futures {
-			if net := f.rate - f.p.growth; net > 0 {
-				consider(c.after(f.missing() / net))
+			if catchUpRate := f.rate - f.p.growth; catchUpRate > 0 {
+				consider(c.after(f.missing() / catchUpRate))
 			}
 		}
 	}
@@ -87,9 +89,9 @@ func (c *cluster) nextEvent(to time.Time) time.Time {
 		consider(f.startAt)
 		if f.caughtUp {
 			consider(f.joinAt)
-		} else if net := f.rate - f.p.growth; f.rate > 0 && net > 0 {
-			missing := float64(f.p.size) + f.p.grown - f.bytes
-			consider(c.after(missing / net))
+		} else if catchUpRate := f.rate - f.p.growth; f.rate > 0 && catchUpRate > 0 {
+			missing := float64(f.p.size) + f.p.partialByte - f.bytes
+			consider(c.after(missing / catchUpRate))
 		}
 	}
 	return next
@@ -98,10 +100,12 @@ func (c *cluster) nextEvent(to time.Time) time.Time {
 // after returns the time that is the given number of seconds from now, but no sooner than
 // minEventInterval. It returns noEvent for a time that is decades away.
 func (c *cluster) after(seconds float64) time.Time {
-	if seconds > 1e9 || math.IsNaN(seconds) {
+	const maxSeconds = 1e9 // about 32 years
+	if seconds > maxSeconds || math.IsNaN(seconds) {
 		return noEvent
 	}
-	return c.now.Add(max(minEventInterval, time.Duration(math.Ceil(seconds*1e9))))
+	wait := time.Duration(math.Ceil(seconds * float64(time.Second)))
+	return c.now.Add(max(minEventInterval, wait))
 }
 
 // copyFor lets producers write and followers copy for the duration d, at their current rates.
@@ -111,9 +115,9 @@ func (c *cluster) copyFor(d time.Duration) {
 		if p.leader < 0 || !c.running(p.leader) {
 			continue
 		}
-		p.grown += p.growth * seconds
-		if whole := int64(p.grown); whole > 0 {
-			p.grown -= float64(whole)
+		p.partialByte += p.growth * seconds
+		if whole := int64(p.partialByte); whole > 0 {
+			p.partialByte -= float64(whole)
 			p.log.fill(whole)
 			c.grow(p, whole)
 		}
@@ -122,10 +126,11 @@ func (c *cluster) copyFor(d time.Duration) {
 		if f.removed || f.caughtUp {
 			continue
 		}
-		// The rate can be negative. A replica then loses at most the bytes on its disk.
 		onDisk := f.bytes - f.skipped
 		missing := float64(f.p.size) - f.bytes
-		copied := max(-onDisk, min(f.rate*seconds, missing))
+		copied := min(f.rate*seconds, missing)
+		// The rate can be negative. A replica then loses at most the bytes on its disk.
+		copied = max(-onDisk, copied)
 		if copied == 0 && f.bytes < float64(f.p.size) {
 			continue
 		}
@@ -147,10 +152,10 @@ func (c *cluster) copyFor(d time.Duration) {
 // runDueEvents carries out the events that are due by now.
 func (c *cluster) runDueEvents() {
 	for _, b := range c.brokers {
-		if !b.fenceAt.IsZero() && !b.fenceAt.After(c.now) {
+		if c.isDue(b.fenceAt) {
 			c.fence(b)
 		}
-		if !b.joinAt.IsZero() && !b.joinAt.After(c.now) {
+		if c.isDue(b.joinAt) {
 			c.unfence(b)
 		}
 		for _, d := range b.dirs {
@@ -165,8 +170,8 @@ func (c *cluster) runDueEvents() {
 		if !f.removed && f.caughtUp && !f.joinAt.After(c.now) {
 			c.joinISR(f)
 		}
-		if !f.startAt.IsZero() && !f.startAt.After(c.now) {
-			f.startAt = time.Time{}
+		if c.isDue(f.startAt) {
+			f.startAt = noEvent
 			c.ratesStale = true
 		}
 	}

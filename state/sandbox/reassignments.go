@@ -90,7 +90,10 @@ func listReassignments(
 
 // movesInFlight returns the partitions that are being reassigned, by topic and id.
 func (c *cluster) movesInFlight() []*partition {
-	hasEnded := func(p *partition) bool { return !p.inFlight() || c.topics[p.topic.name] != p.topic }
+	hasEnded := func(p *partition) bool {
+		isTopicDeleted := c.topics[p.topic.name] != p.topic
+		return !p.inFlight() || isTopicDeleted
+	}
 	c.moved = slices.DeleteFunc(c.moved, hasEnded)
 	slices.SortFunc(c.moved, (*partition).compare)
 	c.moved = slices.Compact(c.moved)
@@ -98,10 +101,11 @@ func (c *cluster) movesInFlight() []*partition {
 }
 
 // reassign starts a reassignment, or cancels one if target is nil
-// (ReplicationControlManager.changePartitionReassignment). As in Kafka, a reassignment that adds no
-// replicas keeps the adding replicas of the move in flight, and the same goes for removing
-// replicas. So a second reassignment of a moving partition can end with replicas that it did not
-// ask for.
+// (ReplicationControlManager.changePartitionReassignment).
+//
+// As in Kafka, a second reassignment of a moving partition replaces p.adding only if it adds replicas,
+// and p.removing only if it removes some. So it can end with replicas that it did not ask for. For
+// example, while [1 2] -> [1 3] is in flight, a reassignment to [1 2 3] still removes broker 2.
 func (c *cluster) reassign(p *partition, target []int32) error {
 	if target == nil {
 		replicas, isr, err := c.reverted(p)
@@ -142,12 +146,13 @@ func (c *cluster) completeMove(p *partition) {
 	}
 	target := without(p.replicas, p.removing)
 	isr := without(p.isr, p.removing)
-	want := p.adding
-	shrinks := len(target) < len(p.replicas)-len(p.adding)
+	mustBeInSync := p.adding
+	factorBefore := len(p.replicas) - len(p.adding)
+	shrinks := len(target) < factorBefore
 	if c.Before43 || shrinks {
-		want = target
+		mustBeInSync = target
 	}
-	if len(isr) == 0 || !containsAll(isr, want) {
+	if len(isr) == 0 || !containsAll(isr, mustBeInSync) {
 		return
 	}
 	c.setAssignment(p, target, isr)
@@ -166,7 +171,7 @@ func (c *cluster) setAssignment(p *partition, replicas, isr []int32) {
 	p.adding = nil
 	p.removing = nil
 	p.elr = intersect(p.elr, replicas)
-	c.clearELR(p)
+	c.trimELR(p)
 	c.updateFollowers(p, 0)
 	c.ensureLeader(p)
 	// Removing a replica raises the leader epoch. If the leader has changed, setLeader has done that already.
@@ -191,7 +196,7 @@ func (c *cluster) reverted(p *partition) (replicas, isr []int32, err error) {
 				"Unable to revert partition assignment for %s:%d because it would require an unclean leader election.",
 				p.topic.name, p.id)
 		}
-		isr = replicas[:1:1]
+		isr = slices.Clip(replicas[:1])
 	}
 	return replicas, isr, nil
 }

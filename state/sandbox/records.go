@@ -117,14 +117,14 @@ func initProducer(c *call, req *kmsg.InitProducerIDRequest, resp *kmsg.InitProdu
 func fetch(c *call, req *kmsg.FetchRequest, resp *kmsg.FetchResponse) {
 	deadline := time.Now().Add(time.Duration(req.MaxWaitMillis) * time.Millisecond)
 	c.await(func() bool { return c.read(req, resp) || time.Now().After(deadline) })
-	c.sandbox.mu.Unlock()
+	c.sandbox.mu.Unlock() // await returns with the lock held.
 }
 
 // read fills a response with the available records. It reports whether the response can be sent
 // without waiting for more.
 func (c *call) read(req *kmsg.FetchRequest, resp *kmsg.FetchResponse) bool {
 	size := 0
-	enough := len(req.Topics) == 0
+	answerAtOnce := len(req.Topics) == 0
 	for i, t := range req.Topics {
 		for j, want := range t.Partitions {
 			item := &resp.Topics[i].Partitions[j]
@@ -143,7 +143,7 @@ func (c *call) read(req *kmsg.FetchRequest, resp *kmsg.FetchResponse) bool {
 			}
 			item.ErrorCode = code
 			if code != 0 {
-				enough = true
+				answerAtOnce = true
 				continue
 			}
 			for _, b := range p.log.batches[p.log.batchIndex(want.FetchOffset):] {
@@ -158,7 +158,7 @@ func (c *call) read(req *kmsg.FetchRequest, resp *kmsg.FetchResponse) bool {
 			}
 		}
 	}
-	return enough || size >= int(req.MinBytes)
+	return answerAtOnce || size >= int(req.MinBytes)
 }
 
 // latestOffset is the timestamp with which ListOffsets asks for the end of a log.
@@ -183,12 +183,12 @@ func listOffsets(c *call, req *kmsg.ListOffsetsRequest, resp *kmsg.ListOffsetsRe
 				item.Offset = part.lastUploaded()
 			case p.Timestamp == localStartOffset:
 				item.Offset = max(part.log.start, c.broker.dir(part).startsAt[part])
-			case p.Timestamp != latestOffset:
-				item.Offset, item.Timestamp = part.log.offsetAt(p.Timestamp, c.now)
-			case req.ReplicaID == debuggingReplica:
+			case p.Timestamp == latestOffset && req.ReplicaID == debuggingReplica:
 				item.Offset = c.logEnd(part)
-			default:
+			case p.Timestamp == latestOffset:
 				item.Offset = c.highWatermark(part)
+			default:
+				item.Offset, item.Timestamp = part.log.offsetAt(p.Timestamp, c.now)
 			}
 		}
 	}
@@ -218,19 +218,21 @@ func (c *cluster) deleteBefore(p *partition, offset int64) (int64, int16) {
 	if offset < 0 || offset > l.end {
 		return -1, kerr.OffsetOutOfRange.Code
 	}
-	l.remote = min(l.remote, max(0, l.start-offset))
+	maxRemoteLeft := max(0, l.start-offset) // Remote records are those before l.start.
+	l.remote = min(l.remote, maxRemoteLeft)
 	if offset > l.start {
-		left := int64(float64(p.size) * float64(l.end-offset) / float64(l.end-l.start))
+		recordsLeft, recordsBefore := float64(l.end-offset), float64(l.end-l.start)
+		bytesLeft := int64(float64(p.size) * recordsLeft / recordsBefore)
 		for _, f := range p.followers {
 			if !f.caughtUp {
-				kept := min(f.bytes, float64(left))
+				kept := min(f.bytes, float64(bytesLeft))
 				c.useDisk(p, f.broker, kept-f.bytes)
 				f.bytes = kept
 				c.useDisk(p, f.broker, f.skipped)
 				f.skipped = 0
 			}
 		}
-		c.grow(p, left-p.size)
+		c.grow(p, bytesLeft-p.size) // The growth is negative.
 		at := l.batchIndex(offset)
 		for _, b := range l.batches[:at] {
 			c.storedBytes -= int64(len(b.data))
@@ -281,9 +283,10 @@ func (l *log) fill(bytes int64) {
 	l.end += n
 }
 
-// truncate shrinks the log's offset range in proportion to its bytes. The arguments are the new and the old size.
-func (l *log) truncate(size, before int64) {
-	l.end = l.start + int64(float64(l.end-l.start)*float64(size)/float64(before))
+// truncate shrinks the log's offset range in proportion to its bytes.
+func (l *log) truncate(newSize, oldSize int64) {
+	records := float64(l.end - l.start)
+	l.end = l.start + int64(records*float64(newSize)/float64(oldSize))
 	l.batches = l.batches[:l.batchIndex(l.end)]
 }
 
@@ -322,8 +325,10 @@ func (l *log) offsetAt(timestamp int64, now time.Time) (offset, recordTime int64
 	}
 	offset, recordTime = l.simulatedOffsetAt(timestamp, now)
 	for _, b := range l.batches {
-		if at, t := b.offsetAt(timestamp, l.start); at >= 0 && (offset < 0 || at < offset) {
-			return at, t
+		storedOffset, storedTime := b.offsetAt(timestamp, l.start)
+		precedesSimulated := offset < 0 || storedOffset < offset
+		if storedOffset >= 0 && precedesSimulated {
+			return storedOffset, storedTime
 		}
 	}
 	return offset, recordTime
@@ -340,7 +345,8 @@ func (l *log) newestRecord(now time.Time) (offset, recordTime int64) {
 		return at < 0
 	}
 	tomorrow := int(time.Now().Add(state.Day).UnixMilli())
-	highest := sort.Search(tomorrow, isAfterAll) - 1
+	firstAfterAll := sort.Search(tomorrow, isAfterAll)
+	highest := firstAfterAll - 1
 	return l.end - 1, int64(max(1, highest))
 }
 
@@ -348,10 +354,12 @@ func (l *log) newestRecord(now time.Time) (offset, recordTime int64) {
 // decode the records, and assumes that their times are evenly spread between the batch's first and
 // highest timestamp.
 func (b batch) offsetAt(timestamp, start int64) (offset, recordTime int64) {
-	first := int64(binary.BigEndian.Uint64(b.data[atFirstTime:]))
-	highest := int64(binary.BigEndian.Uint64(b.data[atMaxTime:]))
+	firstTime := int64(binary.BigEndian.Uint64(b.data[atFirstTime:]))
+	maxTime := int64(binary.BigEndian.Uint64(b.data[atMaxTime:]))
+	gaps := float64(max(1, b.last-b.first))
 	timeOf := func(offset int64) int64 {
-		return highest - int64(float64(highest-first)*float64(b.last-offset)/float64(max(1, b.last-b.first)))
+		laterRecords := float64(b.last - offset)
+		return maxTime - int64(float64(maxTime-firstTime)*laterRecords/gaps)
 	}
 	start = max(start, b.first)
 	isLateEnough := func(i int) bool { return timeOf(start+int64(i)) >= timestamp }

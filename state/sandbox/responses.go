@@ -124,7 +124,7 @@ func mirrorItem(from, to reflect.Value, code int16) {
 	}
 	for _, name := range []string{"Partition", "Group", "Key", "Topic"} {
 		switch f := to.FieldByName(name); {
-		case !f.IsValid():
+		case !f.IsValid(): // The item has no such field.
 		case f.Type() == from.Type():
 			f.Set(from)
 		case f.Type() == reflect.PointerTo(from.Type()):

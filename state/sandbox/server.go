@@ -110,13 +110,14 @@ func parse(raw []byte) (received, error) {
 
 // frame encodes an answer with its header.
 func frame(correlation int32, resp kmsg.Response) []byte {
-	out := make([]byte, 8, 512)
+	const sizeBytes, correlationBytes = 4, 4
+	out := make([]byte, sizeBytes+correlationBytes, 512)
 	if resp.IsFlexible() && resp.Key() != kmsg.ApiVersions.Int16() {
 		out = append(out, 0) // The header has no tagged fields.
 	}
 	out = resp.AppendTo(out)
-	binary.BigEndian.PutUint32(out[0:], uint32(len(out)-4))
-	binary.BigEndian.PutUint32(out[4:], uint32(correlation))
+	binary.BigEndian.PutUint32(out, uint32(len(out)-sizeBytes))
+	binary.BigEndian.PutUint32(out[sizeBytes:], uint32(correlation))
 	return out
 }
 
@@ -164,7 +165,8 @@ func (s *Sandbox) handle(c *call, req kmsg.Request, resp kmsg.Response) {
 		defer unlock()
 	}
 	if c.Observer != nil && IsWrite(req) {
-		defer c.Observer.Write(View{c.cluster}, c.client, req)()
+		afterWrite := c.Observer.Write(View{c.cluster}, c.client, req)
+		defer afterWrite()
 	}
 	a.handle(c, req, resp)
 }

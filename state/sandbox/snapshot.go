@@ -23,7 +23,9 @@ func Empty(brokers, racks int) *state.Snapshot {
 	for i := range brokers {
 		b := state.Broker{ID: state.BrokerID(i + 1), Alive: true}
 		if racks > 0 {
-			b.Rack = fmt.Sprintf("r%d", 1+i*min(racks, brokers)/brokers)
+			usedRacks := min(racks, brokers)
+			rackIndex := i * usedRacks / brokers
+			b.Rack = fmt.Sprintf("r%d", rackIndex+1)
 		}
 		b.LogDirs = []state.LogDir{{
 			Path:   fmt.Sprintf("/var/lib/kafka/broker-%d", b.ID),

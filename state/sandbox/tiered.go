@@ -54,8 +54,8 @@ func (c *cluster) reserveSkipped(f *follower) {
 	f.skipped = 0
 }
 
-// lacks returns the bytes that a replica has skipped, and that the other replicas still have.
-func (d *logDir) lacks(p *partition) int64 {
+// skippedBytes returns the bytes that a replica has skipped, and that the other replicas still have.
+func (d *logDir) skippedBytes(p *partition) int64 {
 	records := min(d.startsAt[p], p.log.end) - p.log.start
 	if records <= 0 {
 		return 0
@@ -69,7 +69,7 @@ func (d *logDir) reportedFree(now time.Time) int64 {
 	for p := range d.startsAt {
 		p.applyTurnover(now)
 		if known {
-			free += d.lacks(p)
+			free += d.skippedBytes(p)
 		}
 	}
 	return free
@@ -97,7 +97,8 @@ func (p *partition) lastUploaded() int64 {
 // local records. Kafka 4.4 behaves like this.
 func (c *cluster) waitsForLocalRecord(f *follower) bool {
 	p := f.p
-	hasOnlyRemoteRecords := p.size <= 0 && p.turnover <= 0 && p.log.start != 0 && p.topic.isTiered()
+	hasLocalRecords := p.size > 0 || p.turnover > 0
+	hasOnlyRemoteRecords := !hasLocalRecords && p.log.start != 0 && p.topic.isTiered()
 	if !hasOnlyRemoteRecords || !slices.Contains(p.adding, f.broker) {
 		return false
 	}

@@ -26,13 +26,13 @@ func createTopics(c *call, req *kmsg.CreateTopicsRequest, resp *kmsg.CreateTopic
 		out.NumPartitions = -1
 		out.ReplicationFactor = -1
 		out.Configs = nil
-		lists, err := c.newTopic(t, &partitions)
+		assignments, err := c.newTopic(t, &partitions)
 		if err == nil {
-			err = c.spendQuota(len(lists))
+			err = c.spendQuota(len(assignments))
 		}
 		out.ErrorCode, out.ErrorMessage = encodeError(err)
 		if err == nil {
-			c.create(t, lists, req.ValidateOnly, out)
+			c.create(t, assignments, req.ValidateOnly, out)
 		}
 	}
 }
@@ -48,10 +48,12 @@ func (c *cluster) spendQuota(partitions int) error {
 		c.lastFault = c.now
 		return refuse(kerr.ThrottlingQuotaExceeded, "The throttling quota has been exceeded.")
 	}
-	if earliest := c.now.Add(-11 * time.Second); c.quotaSpentUntil.Before(earliest) {
+	const maxSavedQuota = 11 * time.Second
+	if earliest := c.now.Add(-maxSavedQuota); c.quotaSpentUntil.Before(earliest) {
 		c.quotaSpentUntil = earliest
 	}
-	c.quotaSpentUntil = c.quotaSpentUntil.Add(time.Duration(float64(partitions) / c.MutationRate * float64(time.Second)))
+	cost := time.Duration(float64(partitions) / c.MutationRate * float64(time.Second))
+	c.quotaSpentUntil = c.quotaSpentUntil.Add(cost)
 	return nil
 }
 
@@ -68,12 +70,12 @@ func (c *call) newTopic(t *kmsg.CreateTopicsRequestTopic, partitions *int) ([][]
 		return nil, refuse(kerr.InvalidTopicException, "Topic '%s' collides with existing topic: %s", t.Topic, other)
 	}
 	overrides := map[string]*string{}
-	for _, x := range t.Configs {
-		overrides[x.Name] = x.Value
-		if x.Value == nil {
-			return nil, refuse(kerr.InvalidConfig, "Null value not supported for topic configs: %s", x.Name)
+	for _, config := range t.Configs {
+		overrides[config.Name] = config.Value
+		if config.Value == nil {
+			return nil, refuse(kerr.InvalidConfig, "Null value not supported for topic configs: %s", config.Name)
 		}
-		if err := c.checkTopicConfig(x.Name, x.Value); err != nil {
+		if err := c.checkTopicConfig(config.Name, config.Value); err != nil {
 			return nil, err
 		}
 	}
@@ -118,10 +120,10 @@ func (c *call) manualTopic(t *kmsg.CreateTopicsRequestTopic) ([][]int32, error) 
 		return nil, refuse(kerr.InvalidRequest,
 			"A manual partition assignment was specified, but numPartitions was not set to -1.")
 	}
-	lists := map[int32][]int32{}
+	assignments := map[int32][]int32{}
 	rf := anyRF
 	for _, a := range t.ReplicaAssignment {
-		if _, twice := lists[a.Partition]; twice {
+		if _, twice := assignments[a.Partition]; twice {
 			return nil, refuse(kerr.InvalidReplicaAssignment,
 				"Found multiple manual partition assignments for partition %d", a.Partition)
 		}
@@ -129,11 +131,11 @@ func (c *call) manualTopic(t *kmsg.CreateTopicsRequestTopic) ([][]int32, error) 
 			return nil, err
 		}
 		rf = len(a.Replicas)
-		lists[a.Partition] = slices.Clone(a.Replicas)
+		assignments[a.Partition] = slices.Clone(a.Replicas)
 	}
-	out := make([][]int32, len(lists))
+	out := make([][]int32, len(assignments))
 	for i := range out {
-		list, ok := lists[int32(i)]
+		list, ok := assignments[int32(i)]
 		if !ok {
 			return nil, refuse(kerr.InvalidReplicaAssignment, "partitions should be a consecutive 0-based integer sequence")
 		}
@@ -156,27 +158,27 @@ func (c *cluster) checkNewPartition(id int32, list []int32, rf int) error {
 }
 
 func (c *call) create(
-	t *kmsg.CreateTopicsRequestTopic, lists [][]int32, validateOnly bool, out *kmsg.CreateTopicsResponseTopic,
+	t *kmsg.CreateTopicsRequestTopic, assignments [][]int32, validateOnly bool, out *kmsg.CreateTopicsResponseTopic,
 ) {
 	made := &topic{overrides: map[string]string{}}
 	if !validateOnly {
 		made = c.addTopic(t.Topic)
 	}
-	for _, x := range t.Configs {
-		if !c.drops(x.Name) {
-			made.overrides[x.Name] = *x.Value
+	for _, config := range t.Configs {
+		if !c.drops(config.Name) {
+			made.overrides[config.Name] = *config.Value
 		}
 	}
 	c.addFixedOverride(made)
 	made.readThrottles()
 	if !validateOnly {
-		for _, list := range lists {
+		for _, list := range assignments {
 			c.addPartition(made, list)
 		}
 	}
 	out.TopicID = made.id
-	out.NumPartitions = int32(len(lists))
-	out.ReplicationFactor = int16(len(lists[0]))
+	out.NumPartitions = int32(len(assignments))
+	out.ReplicationFactor = int16(len(assignments[0]))
 	for _, e := range c.topicEntries(made, nil) {
 		out.Configs = append(out.Configs, kmsg.CreateTopicsResponseTopicConfig{
 			Name:   e.Name,
@@ -210,11 +212,11 @@ func (c *call) addPartitions(r *kmsg.CreatePartitionsRequestTopic, validateOnly 
 	case r.Count-have > maxEntries:
 		return refuse(kerr.UnknownServerError, "")
 	}
-	lists, err := c.assignNewPartitions(t, r)
+	assignments, err := c.assignNewPartitions(t, r)
 	if err != nil || validateOnly {
 		return err
 	}
-	for _, list := range lists {
+	for _, list := range assignments {
 		c.addPartition(t, list)
 	}
 	return nil
@@ -236,14 +238,14 @@ func (c *call) assignNewPartitions(t *topic, r *kmsg.CreatePartitionsRequestTopi
 		return nil, refuse(kerr.InvalidReplicaAssignment,
 			"Attempted to add %d additional partition(s), but only %d assignment(s) were specified.", added, len(r.Assignment))
 	}
-	var lists [][]int32
+	var assignments [][]int32
 	for i, a := range r.Assignment {
 		if err := c.checkNewPartition(int32(have+i), a.Replicas, rf); err != nil {
 			return nil, err
 		}
-		lists = append(lists, slices.Clone(a.Replicas))
+		assignments = append(assignments, slices.Clone(a.Replicas))
 	}
-	return lists, nil
+	return assignments, nil
 }
 
 func deleteTopics(c *call, _ *kmsg.DeleteTopicsRequest, resp *kmsg.DeleteTopicsResponse) {
@@ -290,31 +292,32 @@ func (c *cluster) autoAssign(t *topic, count, rf int) ([][]int32, error) {
 			"Unable to replicate the partition %d time(s): All brokers are currently fenced.", rf)
 	}
 	inRack := map[string]int{}
-	place := map[*broker]int{}
+	indexInRack := map[*broker]int{}
 	for _, b := range c.brokers {
-		place[b] = inRack[b.rack]
+		indexInRack[b] = inRack[b.rack]
 		inRack[b.rack]++
 	}
 	order := slices.Clone(live)
 	slices.SortStableFunc(order, func(a, b *broker) int {
-		return cmp.Or(place[a]-place[b], strings.Compare(a.rack, b.rack))
+		return cmp.Or(indexInRack[a]-indexInRack[b], strings.Compare(a.rack, b.rack))
 	})
 	for _, b := range c.brokers {
 		if b.fenced { // Fenced brokers are used only if there are too few live ones.
 			order = append(order, b)
 		}
 	}
-	lists := make([][]int32, count)
-	for i := range lists {
-		for j := range rf {
-			at := j
-			if rf <= len(live) {
-				at = (len(t.partitions) + i + j) % len(live)
+	assignments := make([][]int32, count)
+	for i := range assignments {
+		partitionID := len(t.partitions) + i
+		for replica := range rf {
+			at := (partitionID + replica) % len(live)
+			if rf > len(live) {
+				at = replica // Every partition gets all live brokers, and then the same fenced ones.
 			}
-			lists[i] = append(lists[i], order[at].id)
+			assignments[i] = append(assignments[i], order[at].id)
 		}
 	}
-	return lists, nil
+	return assignments, nil
 }
 
 var legalName = regexp.MustCompile(`^[a-zA-Z0-9._-]+$`)

@@ -24,7 +24,10 @@ func (c *cluster) withProducers() iter.Seq[*partition] {
 			}
 		}
 		for _, p := range c.growing {
-			if p.leader >= 0 && p.turnover == 0 && !yield(p) { // One with turnover is also in c.steady.
+			if p.turnover != 0 {
+				continue // The partition is also in c.steady.
+			}
+			if p.leader >= 0 && !yield(p) {
 				return
 			}
 		}
@@ -38,9 +41,15 @@ func (p *partition) applyTurnover(now time.Time) {
 	}
 	recordSize := float64(p.log.bytesPerRecord())
 	records := int64(now.Sub(p.turnedAt).Seconds() * p.turnover / recordSize)
-	p.turnedAt = p.turnedAt.Add(time.Duration(float64(records) * recordSize / p.turnover * float64(time.Second)))
+	// Only whole records count. The rest of the time is left for the next call.
+	p.turnedAt = p.turnedAt.Add(p.timeToTurnOver(float64(records) * recordSize))
 	p.log.start += records
 	p.log.end += records
+}
+
+// timeToTurnOver returns how long the partition's turnover takes to replace the given bytes.
+func (p *partition) timeToTurnOver(bytes float64) time.Duration {
+	return time.Duration(bytes / p.turnover * float64(time.Second))
 }
 
 // span is a period in which simulated producers wrote at one rate. It gives their records
@@ -72,8 +81,9 @@ func (p *partition) startTurnover(from *state.Partition, now time.Time) {
 	p.readers = float64(from.ReadRate.BytesPerSecond) / p.turnover
 	p.turnedAt = now
 	recordSize := float64(p.log.bytesPerRecord())
-	records := min(float64(p.log.end-p.log.start), maxAge.Seconds()*p.turnover/recordSize)
-	age := time.Duration(records * recordSize / p.turnover * float64(time.Second))
+	maxRecords := maxAge.Seconds() * p.turnover / recordSize
+	records := min(float64(p.log.end-p.log.start), maxRecords)
+	age := p.timeToTurnOver(records * recordSize)
 	p.log.spans = []span{{first: p.log.end - int64(records), from: now.Add(-age)}}
 }
 
@@ -81,21 +91,24 @@ func (p *partition) startTurnover(from *state.Partition, now time.Time) {
 // clock, so it converts the times. A record has the same age on the wall clock as on the cluster's
 // clock.
 func (l *log) simulatedOffsetAt(timestamp int64, now time.Time) (offset, recordTime int64) {
-	ahead := now.Sub(time.Now().Round(0))
+	wallClock := time.Now().Round(0) // Round(0) drops the monotonic reading.
+	ahead := now.Sub(wallClock)
 	since := time.UnixMilli(timestamp).Add(ahead)
 	for _, s := range l.spans {
 		if s.to.IsZero() {
 			s.end, s.to = l.end, now
 		}
-		if s.end <= s.first || !s.to.After(s.from) || s.to.Before(since) {
+		isEmpty := s.end <= s.first || !s.to.After(s.from)
+		if isEmpty || s.to.Before(since) {
 			continue
 		}
-		interval := float64(s.to.Sub(s.from)) / float64(s.end-s.first)
+		nanosPerRecord := float64(s.to.Sub(s.from)) / float64(s.end-s.first)
 		elapsed := max(0, since.Sub(s.from))
-		olderRecords := int64(math.Ceil(float64(elapsed) / interval))
+		olderRecords := int64(math.Ceil(float64(elapsed) / nanosPerRecord))
 		offset = max(l.start, s.first+olderRecords)
 		if offset < min(s.end, l.end) {
-			return offset, s.from.Add(time.Duration(float64(offset-s.first)*interval) - ahead).UnixMilli()
+			intoSpan := time.Duration(float64(offset-s.first) * nanosPerRecord)
+			return offset, s.from.Add(intoSpan - ahead).UnixMilli()
 		}
 	}
 	return -1, -1

@@ -52,6 +52,7 @@ func ValueWrites(request kmsg.Request) (writes []state.AlterValues) {
 func (c *cluster) loadValues(s *state.Snapshot) {
 	defaults := state.Entity{Block: state.BrokerDefaults.Block}
 	if _, known := s.ValuesOf(defaults); known {
+		// The snapshot's own list of defaults replaces those that were derived from its brokers and topics.
 		maps.DeleteFunc(c.defaults, func(key, _ string) bool { return state.BrokerDefaults.Key(key) != nil })
 	}
 	c.values = map[state.Entity]map[string]string{defaults: c.defaults}
@@ -82,8 +83,8 @@ func (c *cluster) valuesState() map[string]*state.ValueSet {
 	sets := map[string]*state.ValueSet{}
 	for _, kind := range state.ValueKinds {
 		sets[kind.Block] = &state.ValueSet{Entities: map[string]map[string]string{}}
-		if first := c.Snapshot.Values[kind.Block]; first != nil && !first.IsKnown() {
-			sets[kind.Block] = first
+		if initial := c.Snapshot.Values[kind.Block]; initial != nil && !initial.IsKnown() {
+			sets[kind.Block] = initial
 		}
 	}
 	for e, values := range c.values {
@@ -174,7 +175,8 @@ func checkQuota(w state.AlterValues) error {
 	for _, change := range w.Changes {
 		key := state.Quotas.Key(change.Name)
 		// An address can have only the connection rate, and no other entity can have that.
-		if key == nil || isAddress != (key.Name == state.ConnectionRate) {
+		isAddressKey := key != nil && key.Name == state.ConnectionRate
+		if key == nil || isAddressKey != isAddress {
 			return refuse(kerr.InvalidRequest, "Invalid configuration key %s", change.Name)
 		}
 		if change.Value == nil {

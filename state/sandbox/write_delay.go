@@ -64,7 +64,9 @@ func (c *cluster) highWatermark(p *partition) int64 {
 	if p.writeRate() > 0 && !alone {
 		delay = c.writeDelay(p)
 	}
-	committed := p.log.end - int64(p.writeRate()*delay.Seconds()/float64(p.log.bytesPerRecord()))
+	waitingRecords := int64(p.writeRate() * delay.Seconds() / float64(p.log.bytesPerRecord()))
+	committed := p.log.end - waitingRecords
+	// A pending write is committed as soon as it has waited for the delay, and no sooner.
 	for len(p.pending) > 0 && c.now.Sub(p.pending[0].at) >= delay {
 		committed = max(committed, p.pending[0].end)
 		p.pending = p.pending[1:]
@@ -72,7 +74,8 @@ func (c *cluster) highWatermark(p *partition) int64 {
 	if len(p.pending) > 0 {
 		committed = min(committed, p.pending[0].end-1)
 	}
-	p.committed = min(max(p.committed, committed, p.log.start), p.log.end)
+	committed = max(committed, p.committed) // A longer delay does not take back what was committed.
+	p.committed = min(max(committed, p.log.start), p.log.end)
 	return p.committed
 }
 
