@@ -11,9 +11,9 @@ import (
 
 // This file connects the planner with package findings, which has the warnings about a cluster or a change.
 
-// compareFindings returns the findings about what the plan does and makes worse, and about what is broken in
-// its scope. The argument after is the cluster once the plan is applied. It also adds the limits in effect to the
-// changes.
+// compareFindings returns the findings about a plan: its effects, the problems that it makes worse, and the problems
+// in its scope. The argument after is the cluster once the plan is applied. compareFindings also sets the field
+// InEffect of the plan's changes.
 func compareFindings(c *clusterModel, p *plans.Plan, after *state.Snapshot) []findings.Finding {
 	changes := changesByAddress(p)
 	// Every broker matters to a plan that chooses brokers for new replicas.

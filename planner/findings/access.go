@@ -31,8 +31,8 @@ func diagnoseAccess(c *cluster, p *plans.Plan) []Finding {
 }
 
 // firstACLs names the resources that get their first ACL. If the cluster allows access by default, other clients lose
-// access to them. A first ACL is normal for a new topic, so new topics are named only if the cluster may have that
-// default.
+// access to them. A first ACL is normal for a new topic, so a new topic is named only if the cluster may allow access
+// by default.
 func firstACLs(c *cluster, t *plans.AccessTransition) []Finding {
 	mayBeOpen := t.SeemsOpen || len(c.live.ACLs()) == 0
 	closed := lists.Filter(t.Resources, func(r state.Resource) bool {
@@ -42,7 +42,7 @@ func firstACLs(c *cluster, t *plans.AccessTransition) []Finding {
 	if len(closed) == 0 {
 		return nil
 	}
-	isOfCluster := closed[0] == state.WholeCluster
+	isOfCluster := closed[0] == state.WholeCluster // If the cluster is among the resources, it comes first.
 	return aboutAccess("first_acl", t.Cause(closed[0]), "This plan adds the first ACL to "+resourceList(closed),
 		"If the brokers have allow.everyone.if.no.acl.found=true, "+
 			"the first ACL locks out all other clients, including ballast. Only super users are exempt.",
@@ -75,7 +75,10 @@ func wideGrants(t *plans.AccessTransition, change *plans.AccessChange) []Finding
 	wide := lists.Filter(change.Grants, func(acl state.ACL) bool {
 		onlyDescribes := acl.Operation == state.OpDescribe || acl.Operation == state.OpDescribeConfigs
 		isWide := acl.Principal == state.AnyUser || acl.Resource == allTopics
-		return isWide && !onlyDescribes && !isAllowed(t.Before, acl) && isAllowed(t.After, acl)
+		if !isWide || onlyDescribes {
+			return false
+		}
+		return !isAllowed(t.Before, acl) && isAllowed(t.After, acl)
 	})
 	if len(wide) == 0 {
 		return nil
@@ -95,6 +98,9 @@ func remainingAccess(t *plans.AccessTransition, change *plans.AccessChange) []Fi
 	var kept []state.ACL
 	var reasons []string
 	for _, revoked := range change.Revocations {
+		if revoked.Deny {
+			continue
+		}
 		before, after := t.Before.On(revoked.Resource), t.After.On(revoked.Resource)
 		i := slices.IndexFunc(after, func(other state.ACL) bool {
 			// Try the revoked access from the host that the other ACL names.
@@ -104,7 +110,7 @@ func remainingAccess(t *plans.AccessTransition, change *plans.AccessChange) []Fi
 			stillAllows := other.Matches(access.Attempt()) && isAllowed(t.After, access)
 			return sharesHost && stillAllows && slices.Contains(before, other)
 		})
-		if i >= 0 && !revoked.Deny {
+		if i >= 0 {
 			kept = append(kept, revoked)
 			reasons = append(reasons, fmt.Sprintf("%q has %s", after[i].Principal, after[i]))
 		}

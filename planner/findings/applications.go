@@ -56,7 +56,9 @@ func newUsage(d *config.Desired, s *state.Snapshot, acls []state.ACL) *Usage {
 	u.streams = sync.OnceValue(func() map[string][]string { return streamsTopics(s, u.groupsOf) })
 	own := s.Access.OwnPrincipals()
 	u.ownerACLs = lists.Filter(acls, func(acl state.ACL) bool {
-		if acl.Kind != state.OnTopic || !acl.Prefixed || acl.Operation != state.OpAll || acl.Deny {
+		isOnTopicPrefix := acl.Kind == state.OnTopic && acl.Prefixed
+		allowsAll := acl.Operation == state.OpAll && !acl.Deny
+		if !isOnTopicPrefix || !allowsAll {
 			return false
 		}
 		// A principal with all rights on all topics of a team is an administrator, not an application.
@@ -71,7 +73,7 @@ func newUsage(d *config.Desired, s *state.Snapshot, acls []state.ACL) *Usage {
 	return u
 }
 
-// namedGroups returns the groups that each principal can join. A prefix stands for the group of that name.
+// namedGroups returns the groups that each principal can join. A prefix such as "app-" stands for the group "app".
 func namedGroups(acls []state.ACL) map[string][]string {
 	groups := map[string][]string{}
 	for _, acl := range acls {
@@ -166,7 +168,7 @@ func streamsTopics(s *state.Snapshot, groupsOf map[string][]string) map[string][
 		if !specialtopics.IsOfStreams(name) {
 			continue
 		}
-		// Try each prefix that ends before a dash, the longest first.
+		// For "my-app-store-changelog", try the groups "my-app-store", "my-app" and "my".
 		for end := strings.LastIndexByte(name, '-'); end > 0; end = strings.LastIndexByte(name[:end], '-') {
 			if group := name[:end]; groups[group] {
 				topics[group] = append(topics[group], name)

@@ -177,7 +177,7 @@ func (b *Balance) describeObstacle(block *config.ClusterBalance, m Imbalance) ob
 	case placement.DiskSpace:
 		return outOfReach("brokers lack the disk space for more copies",
 			"Free some space. If this plan frees some, plan again after it is applied.")
-	case placement.NoUsefulStep:
+	case placement.NoUsefulStep: // It gets the general advice below.
 	}
 	return outOfReach("no further move gains enough",
 		"Partitions are too large for a finer split, or the measures conflict. "+

@@ -89,9 +89,9 @@ func adviceForDownBroker(c *cluster, id state.BrokerID, partitions []state.Topic
 	return detail, []diag.Remedy{plans.ReplaceLostBrokers(id, c.snapshot)}
 }
 
-// withLatestRecordsOn returns the given partitions that have no leader, and that a broker can lead without a loss once
-// it is back. Such a broker was in the last ISR, or is an eligible leader replica (KIP-966). If both lists are empty,
-// every replica counts.
+// withLatestRecordsOn returns those of the partitions that are offline, and whose latest records are on the given
+// broker. A broker has these records if it was in the last ISR, or is an eligible leader replica (KIP-966). If both
+// lists are empty, every replica counts.
 func (c *cluster) withLatestRecordsOn(id state.BrokerID, partitions []state.TopicPartition) []state.TopicPartition {
 	return lists.Filter(partitions, func(tp state.TopicPartition) bool {
 		p := c.snapshot.Partition(tp)
@@ -180,11 +180,12 @@ func lostPartitions(c *cluster) (found []Finding) {
 		"  2. Start an empty broker with the dead broker's id, and remove dead = true.\n" +
 		"  3. Run an unclean election for each partition that still has no leader."
 	const effect = "No live broker has an in-sync replica, so the data stays unavailable unless a dead broker comes back."
-	advice := map[string]string{"": keepTheRest}
-	// The key is the name of a special topic, or "" for all ordinary topics.
+	// Partitions are grouped by the name of their special topic. All ordinary topics share one group.
+	const ordinaryTopics = ""
+	advice := map[string]string{ordinaryTopics: keepTheRest}
 	lost := map[string][]state.TopicPartition{}
 	for _, tp := range c.partitionsWhere(c.isLost) {
-		group := ""
+		group := ordinaryTopics
 		if kind, _ := specialtopics.Of(tp.Topic); kind != nil {
 			group = tp.Topic
 			advice[group] = "Keep the topic: " + kind.Owner + " needs its other partitions. " + keepTheRest
@@ -210,13 +211,14 @@ func lostPartitions(c *cluster) (found []Finding) {
 func (c *cluster) uncleanElections(lost []state.TopicPartition) (remedies []diag.Remedy) {
 	var now, later []state.TopicPartition
 	for _, tp := range lost {
+		if live := c.live.Partition(tp); live == nil || live.InFlight() {
+			continue
+		}
 		p := c.snapshot.Partition(tp)
-		switch {
-		case c.live.Partition(tp) == nil || c.live.Partition(tp).InFlight():
-			// The partition does not exist yet, or is moving, so it gets no election.
-		case slices.ContainsFunc(state.Without(p.Replicas, p.Offline), c.alive.Get):
+		hasLiveReplica := slices.ContainsFunc(state.Without(p.Replicas, p.Offline), c.alive.Get)
+		if hasLiveReplica {
 			now = append(now, tp)
-		default:
+		} else {
 			later = append(later, tp)
 		}
 	}
@@ -241,8 +243,8 @@ func withUncleanElection(r diag.Remedy, partitions []state.TopicPartition) diag.
 	return r
 }
 
-// isLost reports whether a partition has no live leader, and has a replica on a broker or in a log dir
-// that the configuration declares dead or draining.
+// isLost reports whether a partition has no live leader, and has a replica that the configuration has given up.
+// That replica is on a broker that is declared dead, or in a failed log dir that is declared dead or draining.
 func (c *cluster) isLost(p *state.Partition) bool {
 	isGivenUp := func(id state.BrokerID) bool { return c.isGivenUp(p, id) }
 	return !c.alive.Get(p.Leader) && slices.ContainsFunc(p.Target(), isGivenUp)
@@ -258,10 +260,10 @@ func (c *cluster) countReplicas() (all state.ByBroker[*replicaCounts]) {
 	}
 	for _, p := range c.snapshot.Partitions {
 		for i, id := range p.Target() {
-			if a := all.Get(id); a != nil {
-				a.replicas++
+			if counts := all.Get(id); counts != nil {
+				counts.replicas++
 				if i == 0 {
-					a.leaders++
+					counts.leaders++
 				}
 			}
 		}
@@ -320,7 +322,8 @@ func brokersWithoutLeaders(c *cluster) (found []Finding) {
 		block := c.config.DeclaredBroker(b.ID)
 		shouldLead := b.Alive && !block.Drain && !block.NoLeaders
 		load := loads.Get(b.ID)
-		if shouldLead && load.leaders == 0 && load.replicas >= share {
+		couldLeadShare := load.replicas >= share
+		if shouldLead && couldLeadShare && load.leaders == 0 {
 			found = append(found, Finding{
 				Code:    leadersAway,
 				Address: plans.BrokerAddress(b.ID),
@@ -356,5 +359,6 @@ func joinBrokersWithoutLeaders(found []Finding) []Finding {
 	joined.Address = ""
 	joined.Summary = phrase.Capitalize(phrase.Brokers(ids)) + " are not the preferred leader of any partition"
 	joined.Detail = "Even after a preferred leader election, these brokers will lead nothing."
-	return slices.Insert(slices.DeleteFunc(found, hasCode), first, joined)
+	others := slices.DeleteFunc(found, hasCode)
+	return slices.Insert(others, first, joined)
 }

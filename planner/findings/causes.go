@@ -49,7 +49,8 @@ func Triage(d *config.Desired, s *state.Snapshot) (causes, others []Finding) {
 		f.Detail = strings.TrimSpace(h.effect(s, f.Partitions) + f.Detail)
 		causes = append(causes, f)
 	}
-	slices.SortStableFunc(causes, func(a, b Finding) int { return slices.Compare(h.weight(c, &b), h.weight(c, &a)) })
+	mostHarmfulFirst := func(a, b Finding) int { return slices.Compare(h.weight(c, &b), h.weight(c, &a)) }
+	slices.SortStableFunc(causes, mostHarmfulFirst)
 	h.adviseLowerMinISR(d, s, causes)
 	adviseSpread(d, others)
 	controller, _ := MissingController(s.Unread)
@@ -115,15 +116,15 @@ func (h harm) adviseLowerMinISR(d *config.Desired, s *state.Snapshot, causes []F
 	}
 }
 
-// weight returns the sort key of a cause: the partitions that its repair brings back online, its offline partitions,
-// and those that refuse writes. Starting a broker brings back only the partitions whose latest records it has.
+// weight returns the sort key of a cause. It has three counts of partitions, the most important first.
 func (h harm) weight(c *cluster, f *Finding) []int {
 	offline, unwritable := h.split(f.Partitions)
-	id, isBroker := f.Address.Broker()
-	if isBroker {
-		return []int{len(c.withLatestRecordsOn(id, offline)), len(offline), len(unwritable)}
+	onlineAfterRepair := offline
+	if id, isBroker := f.Address.Broker(); isBroker {
+		// Starting a broker brings back only the partitions whose latest records it has.
+		onlineAfterRepair = c.withLatestRecordsOn(id, offline)
 	}
-	return []int{len(offline), len(offline), len(unwritable)}
+	return []int{len(onlineAfterRepair), len(offline), len(unwritable)}
 }
 
 // joinDownBrokers replaces the findings of brokers that are down with one finding for each site or rack that has
@@ -298,13 +299,14 @@ func (c *cluster) backlogWords(id state.BrokerID, partitions []state.TopicPartit
 func (c *cluster) adviceForLag(b *state.Broker, partitions []state.TopicPartition) string {
 	advice := "After a restart, or with a new disk, it catches up by itself. Restart no other broker until then. " +
 		"If it makes no progress, check its log, disk and network."
-	isListed := func(tp state.TopicPartition) bool {
+	isThrottled := func(tp state.TopicPartition) bool {
 		throttled := c.snapshot.Topic(tp.Topic).Config[state.FollowerList].Value
 		entries := strings.Split(strings.ReplaceAll(throttled, " ", ""), ",")
 		return entries[0] == "*" || slices.Contains(entries, fmt.Sprintf("%d:%d", tp.Partition, b.ID))
 	}
 	rate, err := strconv.ParseInt(b.Config[state.FollowerRate].Value, 10, 64)
-	if err == nil && rate < math.MaxInt64 && slices.ContainsFunc(partitions, isListed) {
+	hasRateLimit := err == nil && rate < math.MaxInt64
+	if hasRateLimit && slices.ContainsFunc(partitions, isThrottled) {
 		advice += fmt.Sprintf(" Its %s limits it to %s/s.", state.FollowerRate, phrase.Bytes(rate))
 	}
 	return advice

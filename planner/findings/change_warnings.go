@@ -90,7 +90,7 @@ func diagnoseChanges(c *cluster, p *plans.Plan) (found []Finding) {
 }
 
 // describe adds a finding that states an effect of the change. The detail is a list of sentences, and empty ones
-// are skipped. The result is valid until the next finding is added.
+// are skipped. The caller can edit the finding through the returned pointer, until the next finding is added.
 func (t *topicChange) describe(code, effect string, detail ...string) *Finding {
 	f := aboutChange(t.Change, code, effect, joinSentences(detail...))
 	f.addition = append([]string{effect + "."}, detail...)
@@ -119,7 +119,8 @@ func (t *topicChange) warn(code, attribute, problem string, detail ...string) *F
 	return &t.found[len(t.found)-1]
 }
 
-// editOf returns the edit that an attribute belongs to. Configs that take effect together are one edit.
+// editOf returns the value of Finding.edit for an attribute. Configs that take effect together, such as retention.ms
+// and retention.bytes, get the same value, so their findings become one warning.
 func (t *topicChange) editOf(attribute string) string {
 	key := strings.TrimPrefix(attribute, "config.")
 	switch {
@@ -196,7 +197,8 @@ func harmToOwner(t *topicChange) {
 	}
 	if len(harm) > 0 {
 		harm = append(harm, "By its name, this topic belongs to "+kind.Owner+".")
-		f := t.describe("special_topic", strings.TrimSuffix(harm[0], "."), harm[1:]...)
+		effect, detail := strings.TrimSuffix(harm[0], "."), harm[1:]
+		f := t.describe("special_topic", effect, detail...)
 		f.edit, f.Source = t.editOf(attribute), t.cluster.source(t.Topic, attribute)
 		if attribute == "partitions" && kind.SinglePartition {
 			f.Remedies = []diag.Remedy{inTopicBlock("To give the topic exactly one partition", "partitions = 1")}
@@ -218,6 +220,7 @@ func (t *topicChange) cleanupPolicy() string { return t.cluster.value(t.after, s
 func (t *topicChange) movesKeys() bool {
 	block := t.cluster.config.Topic(t.Topic)
 	isKeyless := block != nil && block.IsKeyless()
+	// A compacted topic has keys, whatever its block says.
 	return t.grows() && (!isKeyless || state.Compacts(t.cleanupPolicy()))
 }
 
@@ -247,14 +250,17 @@ func lowerMinISR(t *topicChange) {
 	if !t.updates(state.MinISRConfig) {
 		return
 	}
-	if before, after := t.cluster.minISR(t.before), t.cluster.minISR(t.after); after < before && after > 0 {
+	before, after := t.cluster.minISR(t.before), t.cluster.minISR(t.after)
+	isKnown := after > 0
+	if isKnown && after < before {
 		t.describe("min_isr_lowered", fmt.Sprintf("min.insync.replicas is lowered from %d to %d: "+
 			"Kafka then confirms writes with acks=all even if fewer replicas have them", before, after))
 	}
 }
 
-// temporaryMinISR says that apply lowers min.insync.replicas while it copies. That is needed because Kafka
-// counts a move's new replicas when it caps that config. Package clustertest tests this on real Kafka.
+// temporaryMinISR says that apply lowers min.insync.replicas while it copies. Kafka caps that config at the number
+// of replicas, but during a move it also counts the new replicas, which are not in sync yet. So a partition with 1
+// replica and a min ISR of 2 accepts writes only until its move starts. Package clustertest tests this on real Kafka.
 func temporaryMinISR(t *topicChange) {
 	if h := t.temporaryMinISR; h != nil {
 		effect := fmt.Sprintf("apply holds min.insync.replicas at %d instead of %d during the copies", h.Value, h.Before)
@@ -302,7 +308,8 @@ func deletion(t *topicChange) {
 	}
 	size := t.before.Size()
 	// Without sizes, a topic whose offsets show no records counts as empty, unless its block allows an unknown size.
-	if !size.Known && (t.AllowUnknownSize || !t.before.HasNoRecords()) {
+	countsAsEmpty := t.before.HasNoRecords() && !t.AllowUnknownSize
+	if !size.Known && !countsAsEmpty {
 		t.describe("topic_deleted", "Deletes all records", "The cluster offers no sizes, so their amount is unknown.")
 		return
 	}
@@ -327,29 +334,26 @@ func lowerRedundancy(t *topicChange) {
 	shrinks := func(a *plans.Assignment) bool {
 		return len(a.After) < len(a.Before) && slices.Contains(a.Reasons, plans.ReasonPin)
 	}
-	if which := t.countPartitions(shrinks); which != "" {
-		f := t.describe("redundancy_lowered", which+" will be pinned to fewer replicas than now")
+	if affected := t.existingWhere(shrinks); len(affected) > 0 {
+		f := t.describe("redundancy_lowered", t.countWords(affected)+" will be pinned to fewer replicas than now")
 		f.edit = redundancy
 	}
 }
 
-// countPartitions counts the existing partitions of a change for which a condition holds, for
-// a message: "3 partitions (the first is orders-2)". It returns "" for zero.
-func (t *topicChange) countPartitions(holds func(a *plans.Assignment) bool) string {
-	n := 0
-	first := state.TopicPartition{Topic: t.Topic}
+// existingWhere returns the change's assignments for which a condition holds. It skips those of new partitions.
+func (t *topicChange) existingWhere(holds func(a *plans.Assignment) bool) (matching []*plans.Assignment) {
 	for i := range t.Assignments {
 		if a := &t.Assignments[i]; len(a.Before) > 0 && holds(a) {
-			n++
-			if n == 1 {
-				first.Partition = a.Partition
-			}
+			matching = append(matching, a)
 		}
 	}
-	if n == 0 {
-		return ""
-	}
-	return fmt.Sprintf("%s (the first is %s)", phrase.Count(n, "partition"), first)
+	return matching
+}
+
+// countWords counts one or more assignments for a message: "3 partitions (the first is orders-2)".
+func (t *topicChange) countWords(list []*plans.Assignment) string {
+	first := state.TopicPartition{Topic: t.Topic, Partition: list[0].Partition}
+	return fmt.Sprintf("%s (the first is %s)", phrase.Count(len(list), "partition"), first)
 }
 
 // lowerRackDiversity names the partitions that will span fewer racks than now. A partition that only loses
@@ -364,10 +368,14 @@ func lowerRackDiversity(t *topicChange) {
 		}
 		return len(racks)
 	}
-	losesRack := func(a *plans.Assignment) bool { return countRacks(a.After) < min(countRacks(a.Before), len(a.After)) }
-	if which := t.countPartitions(losesRack); which != "" {
+	losesRack := func(a *plans.Assignment) bool {
+		racksAfter := countRacks(a.After)
+		hasRackPerReplica := racksAfter == len(a.After)
+		return racksAfter < countRacks(a.Before) && !hasRackPerReplica
+	}
+	if affected := t.existingWhere(losesRack); len(affected) > 0 {
 		t.describe("rack_diversity_lowered",
-			which+" will span fewer racks than now, so a rack failure takes more replicas down")
+			t.countWords(affected)+" will span fewer racks than now, so a rack failure takes more replicas down")
 	}
 }
 
@@ -375,34 +383,37 @@ func lowerRackDiversity(t *topicChange) {
 // 4.3, as seen on Kafka 4.0. Since 4.3, it can end with fewer live replicas than the partition should
 // have.
 func mayNotComplete(t *topicChange) {
-	broker := state.NoLeader
-	which := t.countPartitions(func(a *plans.Assignment) bool {
-		if state.SameSet(a.Before, a.After) {
-			return false
-		}
-		p := &t.before.Partitions[a.Partition]
-		lagging := slices.IndexFunc(a.After, func(id state.BrokerID) bool {
-			isKept := slices.Contains(a.Before, id) && !slices.Contains(p.Adding, id)
-			inSync := t.cluster.alive.Get(id) && slices.Contains(p.ISR, id)
-			return isKept && !inSync
-		})
-		if lagging >= 0 && broker == state.NoLeader {
-			broker = a.After[lagging]
-		}
-		return lagging >= 0
-	})
-	if which != "" {
+	keepsLagging := func(a *plans.Assignment) bool { return len(t.keptLaggingReplicas(a)) > 0 }
+	if affected := t.existingWhere(keepsLagging); len(affected) > 0 {
+		which, broker := t.countWords(affected), t.keptLaggingReplicas(affected[0])[0]
 		effect := fmt.Sprintf("%s will keep a replica on broker %d that is dead or out of sync", which, broker)
 		t.describe("may_not_complete", effect, "The move may not finish until that replica is in sync.")
 	}
+}
+
+// keptLaggingReplicas returns the replicas that the move of an existing partition keeps, although they are down or out
+// of sync. It returns none if the replicas are only reordered.
+func (t *topicChange) keptLaggingReplicas(a *plans.Assignment) (lagging []state.BrokerID) {
+	if state.SameSet(a.Before, a.After) {
+		return nil
+	}
+	p := &t.before.Partitions[a.Partition]
+	for _, id := range a.After {
+		isKept := slices.Contains(a.Before, id) && !slices.Contains(p.Adding, id)
+		inSync := t.cluster.alive.Get(id) && slices.Contains(p.ISR, id)
+		if isKept && !inSync {
+			lagging = append(lagging, id)
+		}
+	}
+	return lagging
 }
 
 // copiesWithoutLeader names the partitions to copy that have no live leader. Kafka copies only from the leader,
 // as seen on Kafka 4.3.
 func copiesWithoutLeader(t *topicChange) {
 	lacksSource := func(a *plans.Assignment) bool { return a.Copies() > 0 && !t.cluster.alive.Get(a.LeaderBefore) }
-	if which := t.countPartitions(lacksSource); which != "" {
-		t.describe("may_not_complete", which+" without a live leader cannot be copied",
+	if affected := t.existingWhere(lacksSource); len(affected) > 0 {
+		t.describe("may_not_complete", t.countWords(affected)+" without a live leader cannot be copied",
 			"The move waits until an in-sync replica is back. "+
 				"Moving does not rescue data that is only on brokers that are down.")
 	}
@@ -417,13 +428,14 @@ func otherFactorOfNewPartitions(t *topicChange) {
 	existing := len(t.before.Partitions)
 	oldPartitions := state.Topic{Partitions: t.after.Partitions[:existing]}
 	usual := oldPartitions.UsualFactor()
-	added := len(t.after.Partitions[existing].Target())
-	if usual > 0 && added != usual {
+	firstNew := &t.after.Partitions[existing]
+	newFactor := len(firstNew.Target())
+	if usual > 0 && newFactor != usual {
 		f := t.cluster.aboutTopic("growth_factor", t.Topic, "partitions", "",
 			"Kafka gives new partitions as many replicas as partition 0. "+
 				"To give all partitions the same number, declare replication_factor.")
 		f.Summary = fmt.Sprintf("New partitions of topic %q get %s, but most have %d",
-			t.Topic, phrase.Count(added, "replica"), usual)
+			t.Topic, phrase.Count(newFactor, "replica"), usual)
 		t.found = append(t.found, *f)
 	}
 }

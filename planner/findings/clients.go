@@ -56,8 +56,9 @@ func grownInUse(t *topicChange) {
 		if internal == nil {
 			return false
 		}
-		partitions := len(internal.Partitions)
-		return t.Partitions.Before <= partitions && partitions < t.Partitions.After
+		hasEnoughNow := len(internal.Partitions) >= t.Partitions.Before
+		hasEnoughAfter := len(internal.Partitions) >= t.Partitions.After
+		return hasEnoughNow && !hasEnoughAfter
 	}
 	for _, app := range u.Streams {
 		if i := slices.IndexFunc(app.Topics, fallsShort); i >= 0 {
@@ -83,8 +84,8 @@ func grownInUse(t *topicChange) {
 // unreadRecords names the groups that have not read the records that a change deletes. Kafka deletes
 // records without regard to committed offsets.
 func unreadRecords(t *topicChange) {
-	i := slices.IndexFunc(t.Config, func(k plans.ConfigChange) bool { return k.LosesData() })
-	if i < 0 {
+	firstLoss := slices.IndexFunc(t.Config, func(k plans.ConfigChange) bool { return k.LosesData() })
+	if firstLoss < 0 {
 		return
 	}
 	behind := map[string]bool{}
@@ -100,7 +101,8 @@ func unreadRecords(t *topicChange) {
 		}
 	}
 	if groups := lists.Filter(t.users().Groups, func(g Group) bool { return behind[g.Name] }); len(groups) > 0 {
-		t.warn("unread_records_deleted", "config."+t.Config[i].Name, "can lose records that consumers have not read",
+		t.warn("unread_records_deleted", "config."+t.Config[firstLoss].Name,
+			"can lose records that consumers have not read",
 			groupSentence(groups), "This is an estimate from offsets and sizes. Let these groups catch up first.")
 	}
 }
@@ -115,36 +117,14 @@ func (t *topicChange) keptShare(p *state.Partition) float64 {
 	// Kafka cleans logs only periodically, so even the shortest limit keeps records for about this many
 	// milliseconds.
 	const cleanerDelay = float64(time.Minute / time.Millisecond)
-	ofBytes := func(bytes float64) float64 {
-		if size := t.before.WholeSize(p); size.Known {
-			return bytes / float64(max(1, size.Bytes))
-		}
-		return 0
-	}
-	ofAge := func(ms float64) float64 {
-		share := 1.0
-		if p.WriteRate.Known {
-			share = ofBytes(float64(p.WriteRate.BytesPerSecond) * ms / 1000)
-		}
-		// An approximate rate can be a burst, and tiny rates are reported as 1 B/s. Both can be far too high.
-		if p.WriteRate.Known && !p.WriteRate.Approximate && p.WriteRate.BytesPerSecond != 1 {
-			return share
-		}
-		// Without a reliable rate, assume that the records span the old retention.ms.
-		oldest, known := t.configs.Before.Number(state.RetentionMs)
-		if known && oldest > 0 && t.configs.Before.Has(state.CleanupPolicy, "delete") {
-			return min(share, ms/float64(oldest))
-		}
-		return 0
-	}
 	kept := 1.0
 	for i := range t.Config {
 		for _, lost := range t.Config[i].Loss {
 			switch lost.Rule {
 			case plans.LossBySize:
-				kept = math.Min(kept, ofBytes(float64(lost.To)))
+				kept = math.Min(kept, t.shareWithinBytes(p, float64(lost.To)))
 			case plans.LossByAge, plans.LossByCompaction, plans.LossOfTombstones:
-				kept = math.Min(kept, ofAge(max(float64(lost.To), cleanerDelay)))
+				kept = math.Min(kept, t.shareWithinAge(p, max(float64(lost.To), cleanerDelay)))
 			case plans.LossUnknown:
 				kept = 0
 			case plans.LossOfTieredStorage:
@@ -155,6 +135,38 @@ func (t *topicChange) keptShare(p *state.Partition) float64 {
 		}
 	}
 	return kept
+}
+
+// shareWithinBytes returns which share of a partition fits into the given size. The result can exceed 1. It is 0 if the
+// partition's size is unknown.
+func (t *topicChange) shareWithinBytes(p *state.Partition, bytes float64) float64 {
+	if size := t.before.WholeSize(p); size.Known {
+		return bytes / float64(max(1, size.Bytes))
+	}
+	return 0
+}
+
+// shareWithinAge estimates which share of a partition was written in the last ms milliseconds. The result can exceed 1.
+// It is 0 if the snapshot allows no estimate.
+func (t *topicChange) shareWithinAge(p *state.Partition, ms float64) float64 {
+	byRate := 1.0
+	if rate := p.WriteRate; rate.Known {
+		written := float64(rate.BytesPerSecond) * ms / 1000
+		byRate = t.shareWithinBytes(p, written)
+		// An approximate rate can be a burst, and tiny rates are reported as 1 B/s.
+		mayBeTooHigh := rate.Approximate || rate.BytesPerSecond == 1
+		if !mayBeTooHigh {
+			return byRate
+		}
+	}
+	// Without a reliable rate, assume that the records span the old retention.ms.
+	retentionMs, isKnown := t.configs.Before.Number(state.RetentionMs)
+	expiresByAge := isKnown && retentionMs > 0 && t.configs.Before.Has(state.CleanupPolicy, "delete")
+	if !expiresByAge {
+		return 0
+	}
+	byRetention := ms / float64(retentionMs)
+	return min(byRate, byRetention)
 }
 
 // warnProducers adds a finding about records that Kafka will refuse, unless nobody seems to write the topic.
@@ -196,7 +208,8 @@ func lowerBatchLimit(t *topicChange) {
 func uncompressedBatches(t *topicChange) {
 	before, _ := t.configs.Before(compression)
 	after, _ := t.configs.After(compression)
-	if t.updates(compression) && after == "uncompressed" && before != after {
+	becomesUncompressed := before != "uncompressed" && after == "uncompressed"
+	if t.updates(compression) && becomesUncompressed {
 		t.warnProducers("batches_uncompressed", compression,
 			"will refuse batches that fit max.message.bytes only while they are compressed",
 			"If producers compress, raise max.message.bytes first.")
@@ -244,6 +257,7 @@ func refusedTimestamps(t *topicChange) {
 	if t.configs.After.Has(timestampType, brokersSetTime) {
 		return
 	}
+	// Kafka checks only the timestamps of producers, so all limits begin to apply when the brokers stop setting the time.
 	beginsToApply := t.updates(timestampType) && t.configs.Before.Has(timestampType, brokersSetTime)
 	for _, limit := range []struct{ key, direction string }{
 		{maxPastMs, "in the past"}, {maxFutureMs, "in the future"}, {maxDifferenceMs, "from the broker's time"},
@@ -265,7 +279,10 @@ func refusedTimestamps(t *topicChange) {
 // According to its documentation, Streams builds its windows from these timestamps. This was not tested.
 func otherTimestamps(t *topicChange) {
 	byBroker := t.configs.After.Has(timestampType, brokersSetTime)
-	if !t.updates(timestampType) || byBroker == t.configs.Before.Has(timestampType, brokersSetTime) {
+	if !t.updates(timestampType) {
+		return
+	}
+	if wasByBroker := t.configs.Before.Has(timestampType, brokersSetTime); wasByBroker == byBroker {
 		return
 	}
 	problem := "will give consumers the producer's timestamps instead of the broker's"

@@ -21,30 +21,44 @@ import (
 // tested.
 var configConditions = []struct {
 	keys []string
-	// The field on names the config that the keys depend on. The function holds reports whether that
-	// config's value lets them take effect.
-	on     string
-	holds  func(value string) bool
-	advice string
+	// dependsOn names the other config, and holds reports whether its value lets the keys take effect.
+	dependsOn string
+	holds     func(value string) bool
+	advice    string
 }{
 	{
-		keys: []string{state.RetentionMs, state.RetentionBytes}, on: state.CleanupPolicy, holds: valueContains("delete"),
+		keys:      []string{state.RetentionMs, state.RetentionBytes},
+		dependsOn: state.CleanupPolicy, holds: valueContains("delete"),
 		advice: `Records never expire. To delete old ones, set cleanup.policy to "compact,delete".`,
 	}, {
-		keys: []string{state.TombstoneRetention, state.MaxCompactionLag, "min.cleanable.dirty.ratio", state.MinCompactionLag},
-		on:   state.CleanupPolicy, holds: valueContains("compact"),
+		keys: []string{
+			state.TombstoneRetention, state.MaxCompactionLag, "min.cleanable.dirty.ratio", state.MinCompactionLag,
+		},
+		dependsOn: state.CleanupPolicy, holds: valueContains("compact"),
 		advice: "Only compaction uses it.",
 	}, {
-		keys: []string{state.LocalRetentionBytes, state.LocalRetentionMs, state.RemoteCopyLagBytes, state.RemoteCopyLagMs},
-		on:   state.RemoteStorage, holds: valueContains("true"),
+		keys: []string{
+			state.LocalRetentionBytes, state.LocalRetentionMs, state.RemoteCopyLagBytes, state.RemoteCopyLagMs,
+		},
+		dependsOn: state.RemoteStorage, holds: valueContains("true"),
 		advice: "Without tiered storage, brokers keep all that retention.ms and retention.bytes allow.",
 	}, {
-		keys: []string{maxFutureMs, maxPastMs}, on: timestampType, holds: valueContains("CreateTime"),
+		keys:      []string{maxFutureMs, maxPastMs},
+		dependsOn: timestampType, holds: valueContains("CreateTime"),
 		advice: "Brokers replace the timestamps, and do not check them.",
+	}, {
+		keys:      []string{"compression.gzip.level"},
+		dependsOn: compression, holds: valueContains("gzip"),
+		advice: onlyForBrokers,
+	}, {
+		keys:      []string{"compression.lz4.level"},
+		dependsOn: compression, holds: valueContains("lz4"),
+		advice: onlyForBrokers,
+	}, {
+		keys:      []string{"compression.zstd.level"},
+		dependsOn: compression, holds: valueContains("zstd"),
+		advice: onlyForBrokers,
 	},
-	{keys: []string{"compression.gzip.level"}, on: compression, holds: valueContains("gzip"), advice: onlyForBrokers},
-	{keys: []string{"compression.lz4.level"}, on: compression, holds: valueContains("lz4"), advice: onlyForBrokers},
-	{keys: []string{"compression.zstd.level"}, on: compression, holds: valueContains("zstd"), advice: onlyForBrokers},
 }
 
 const onlyForBrokers = "It applies only if brokers compress with that codec."
@@ -67,12 +81,13 @@ func configsWithoutEffect(c *cluster) (found []Finding) {
 			if len(keys) == 0 {
 				continue
 			}
-			value, known := c.inheritance.Effective(t.Config, condition.on)
+			other := condition.dependsOn
+			value, known := c.inheritance.Effective(t.Config, other)
 			// A cluster that does not report remote.storage.enable has no tiered storage.
-			canJudge := known || condition.on == state.RemoteStorage
+			canJudge := known || other == state.RemoteStorage
 			if canJudge && !condition.holds(value) {
 				f := c.aboutTopic("config_without_effect", t.Name, "config."+keys[0],
-					fmt.Sprintf("ignores %s, because %s is %q", strings.Join(keys, " and "), condition.on, c.value(t, condition.on)),
+					fmt.Sprintf("ignores %s, because %s is %q", strings.Join(keys, " and "), other, c.value(t, other)),
 					condition.advice+" Otherwise remove the line.")
 				f.subject = t.Name + " " + strings.Join(keys, " ")
 				f.settings = lists.Map(keys, func(key string) plans.Key { return plans.TopicKey(t.Name, plans.FieldConfig, key) })
@@ -88,7 +103,9 @@ func configsWithoutEffect(c *cluster) (found []Finding) {
 // the defaults block, which may be meant for other topics.
 func (c *cluster) expectsEffect(block *config.Topic, t *state.Topic, key string) bool {
 	value, isDeclared := block.Config[key]
-	if !isDeclared || t.Config[key].Source != state.SourceTopic || strings.HasPrefix(value, "-") {
+	isApplied := isDeclared && t.Config[key].Source == state.SourceTopic
+	isNegative := strings.HasPrefix(value, "-")
+	if !isApplied || isNegative {
 		return false
 	}
 	info, _ := state.TopicConfigNamed(key)
@@ -111,12 +128,14 @@ func smallSegments(c *cluster) (found []Finding) {
 // leader refuses a batch that is larger than a segment, as TestClientsOnRealKafka shows. According to
 // Kafka's source, a follower also refuses to copy such a batch (UnifiedLog.append). That was not tested.
 func smallSegment(c *cluster, t *state.Topic) *Finding {
-	// Kafka's default for max.message.bytes exceeds its smallest segment by these bytes, which must not cause a
-	// finding.
+	// Kafka's smallest segment is 1 MiB, and its default for max.message.bytes is 1 MiB plus this header. That pair must
+	// not cause a finding.
 	const batchHeader = 12
 	segment := int64(topicconfig.IntValue(c.value(t, state.SegmentBytes)))
 	batch := int64(topicconfig.IntValue(c.value(t, maxBatchBytes)))
-	if segment == 0 || segment+batchHeader >= batch {
+	isUnknown := segment == 0
+	batchFits := batch <= segment+batchHeader
+	if isUnknown || batchFits {
 		return nil
 	}
 	problem := fmt.Sprintf("has %s (%s) below %s (%s)",

@@ -17,8 +17,8 @@ import (
 const FullSoon = time.Hour
 
 // fillingDisks names the brokers whose disks fill up before their topics reach their limits. It returns one finding
-// for all of them, whose detail is about the disk that is full first. A write rate that covers less than an hour is
-// expected to last for a day.
+// for all of them, whose detail is about the disk that is full first. If a write rate was measured over less than an
+// hour, the forecast assumes that it lasts for only one day.
 func fillingDisks(c *cluster) []Finding {
 	forecast := state.NewDiskForecast(c.live, c.snapshot, c.config.DiskOf)
 	var filling []*state.Disk
@@ -56,8 +56,8 @@ func fillingDisks(c *cluster) []Finding {
 	return []Finding{f}
 }
 
-// disksFillingDuringRun names the first disk that fills during a run of more than a day, if fillingDisks does not
-// look far enough ahead to name it.
+// disksFillingDuringRun names the first disk that fills during a run of more than a day. Unlike fillingDisks, it
+// assumes that briefly measured write rates last for the whole run.
 func disksFillingDuringRun(p *placedPlan) []Finding {
 	duration := p.plan.Estimate.Duration()
 	if duration <= state.Day {
@@ -67,7 +67,7 @@ func disksFillingDuringRun(p *placedPlan) []Finding {
 	for _, row := range p.plan.Brokers {
 		broker := p.Disks.Broker(row.ID)
 		if _, lacking := lackingSpace(broker.WithBriefRatesFor(state.Day)); lacking > 0 {
-			continue
+			continue // fillingDisks names this broker.
 		}
 		disks, _ := lackingSpace(broker)
 		isFull := func(d *state.Disk) bool { return d.UsedAt(duration) >= d.Capacity }
@@ -106,6 +106,7 @@ func lackingSpace(broker *state.Disk) (filling []*state.Disk, bytes float64) {
 // firstFull returns the disk that is full first, and the time until then.
 func firstFull(filling []*state.Disk) (first *state.Disk, left time.Duration) {
 	for _, d := range filling {
+		// FullIn is costly, so call it only for a disk that is already full a second before the earliest one so far.
 		isFullSooner := left > 0 && d.UsedAt(left-time.Second) >= d.Capacity
 		if first == nil || isFullSooner {
 			first = d
@@ -131,7 +132,8 @@ func describeFilling(c *cluster, d *state.Disk, left time.Duration) Finding {
 		name, phrase.Bytes(d.Capacity), phrase.Bytes(d.Capacity+d.Lacking()), cause.Topic, phrase.Bytes(cause.Bytes))
 	untilFull := d.Growing(max(left, time.Second))
 	// If the disk fills within a day, what grows until then matters more than what grows within a year.
-	if left < state.Day && !cause.Changed && len(untilFull) > 0 {
+	fillsWithinDay := left < state.Day && len(untilFull) > 0
+	if fillsWithinDay && !cause.Changed {
 		cause = untilFull[0]
 		why = fmt.Sprintf("%s has %s of %s free%s. %s", name, phrase.Bytes(d.Capacity-d.Planned), phrase.Bytes(d.Capacity),
 			sentenceIf(d.Planned != d.Used, " once its moves are counted, but not its growth"), FastestGrowing(d, left))
@@ -162,8 +164,9 @@ func FastestGrowing(d *state.Disk, period time.Duration) string {
 func basisOf(topics []state.TopicGrowth, period time.Duration) string {
 	basis := state.SteadyRates
 	for _, t := range topics {
-		if t.Bytes >= topics[0].Bytes/100 {
-			basis = max(basis, t.Basis)
+		onePercentOfLargest := topics[0].Bytes / 100
+		if t.Bytes >= onePercentOfLargest {
+			basis = max(basis, t.Basis) // The least reliable basis counts.
 		}
 	}
 	switch {

@@ -15,8 +15,8 @@ import (
 // stillFailing names the partitions in a plan's scope that refuse writes now, and still do after the plan. The
 // argument with is the cluster after the plan.
 //
-// A topic can match its declaration while its brokers are dead, because their replicas belong to the addresses of
-// those brokers.
+// For example, a plan with -target topic.orders can be empty although that topic's brokers are dead. Rebuilding their
+// replicas needs these brokers in the scope.
 func stillFailing(with *cluster, c Change) []Finding {
 	if c.Plan == nil {
 		return nil
@@ -28,7 +28,8 @@ func stillFailing(with *cluster, c Change) []Finding {
 			continue
 		}
 		after := c.With.Partition(tp)
-		if after == nil || !failsClients(c.With, tp, after) || with.isLost(after) {
+		stillFails := after != nil && failsClients(c.With, tp, after)
+		if !stillFails || with.isLost(after) { // lostPartitions names the lost ones.
 			continue
 		}
 		// If a repair is in scope, and yet is not planned, another finding or an error says why.
@@ -69,7 +70,7 @@ func (c *cluster) isGivenUp(p *state.Partition, id state.BrokerID) bool {
 }
 
 // describeFailing returns the finding for partitions that keep refusing writes. The argument toRebuild lists the
-// brokers whose addresses would repair them.
+// brokers that a plan must target to repair these partitions.
 func describeFailing(live *state.Snapshot, failing []state.TopicPartition, toRebuild []state.BrokerID) Finding {
 	topics := slices.Compact(lists.Map(failing, func(tp state.TopicPartition) string { return tp.Topic }))
 	h := harm{offline: map[state.TopicPartition]bool{}, unwritable: lists.Set(failing)}

@@ -31,26 +31,26 @@ const (
 type domains struct {
 	// impacts has the damage that the failure of each domain does.
 	impacts []plans.FailureImpact
-	// numberOf is the index in impacts of each broker's domain, plus 1. It is 0 for a broker in no domain.
+	// numberOf numbers the brokers' domains from 1, so that 0 means no domain. Use assign and domainOf.
 	numberOf state.ByBroker[int]
 	// exposed lists, for each effect, the partitions that some failure harms in this way. It leaves out the
 	// partitions that the failure of a smaller domain harms as much, since another finding names those.
 	exposed [numEffects][]exposure
-	// hits is what the last call of addPartition has found: the domains whose failure harms that partition.
-	hits []int
+}
+
+// assign puts a broker into the domain with the given index in d.impacts.
+func (d *domains) assign(id state.BrokerID, domain int) { d.numberOf.Set(id, domain+1) }
+
+// domainOf returns the index in d.impacts of a broker's domain, and reports whether the broker is in a domain.
+func (d *domains) domainOf(id state.BrokerID) (domain int, exists bool) {
+	number := d.numberOf.Get(id)
+	return number - 1, number > 0
 }
 
 // exposure says that the failure of a domain harms a partition. The domain is an index in domains.impacts.
 type exposure struct {
 	state.TopicPartition
 	domain int
-}
-
-// expose records the partition that addPartition has just judged as being at risk.
-func (d *domains) expose(tp state.TopicPartition, e effect) {
-	for _, domain := range d.hits {
-		d.exposed[e] = append(d.exposed[e], exposure{tp, domain})
-	}
 }
 
 // maxNamedOffline is how many offline partitions a plans.FailureImpact names.
@@ -61,7 +61,7 @@ func failureDomains(c *cluster) (brokers, racks, sites *domains) {
 	brokers = &domains{}
 	for i := range c.snapshot.Brokers {
 		id := &c.snapshot.Brokers[i].ID
-		brokers.numberOf.Set(*id, i+1)
+		brokers.assign(*id, i)
 		brokers.impacts = append(brokers.impacts, plans.FailureImpact{Broker: id})
 	}
 	racks = groupBrokers(c, c.rack, func(name string) plans.FailureImpact { return plans.FailureImpact{Rack: name} })
@@ -69,27 +69,31 @@ func failureDomains(c *cluster) (brokers, racks, sites *domains) {
 	for i := range c.snapshot.Topics {
 		t := &c.snapshot.Topics[i]
 		minISR := max(1, c.minISR(t))
-		existing := len(cmp.Or(c.live.Topic(t.Name), &state.Topic{}).Partitions)
+		existing := 0
+		if live := c.live.Topic(t.Name); live != nil {
+			existing = len(live.Partitions)
+		}
 		var inSync []state.BrokerID
 		for j := range t.Partitions {
 			p := &t.Partitions[j]
 			tp := state.TopicPartition{Topic: t.Name, Partition: p.ID}
 			needed := c.snapshot.RequiredISR(p, minISR)
-			inSync = slices.DeleteFunc(append(inSync[:0], p.ISR...), func(id state.BrokerID) bool { return !c.alive.Get(id) })
-			ofBroker := brokers.addPartition(tp, inSync, needed)
-			ofRack := racks.addPartition(tp, inSync, needed)
-			ofSite := sites.addPartition(tp, inSync, needed)
-			// One broker can only take down a new partition if its topic has too few replicas, and weakTopics
-			// reports that.
-			if ofBroker != survives && j < existing {
-				brokers.expose(tp, ofBroker)
+			inSync = inSync[:0]
+			for _, id := range p.ISR {
+				if c.alive.Get(id) {
+					inSync = append(inSync, id)
+				}
 			}
-			if ofRack < ofBroker {
-				racks.expose(tp, ofRack)
+			reported := survives
+			if isNew := j >= existing; isNew {
+				// One broker can only take down a new partition if its topic has too few replicas, and weakTopics
+				// reports that.
+				reported = goesOffline
 			}
-			if ofSite < min(ofRack, ofBroker) {
-				sites.expose(tp, ofSite)
-			}
+			ofBroker := brokers.addPartition(tp, inSync, needed, reported)
+			ofRack := racks.addPartition(tp, inSync, needed, ofBroker)
+			worstSoFar := min(ofBroker, ofRack)
+			sites.addPartition(tp, inSync, needed, worstSoFar)
 		}
 	}
 	return brokers, racks, sites
@@ -111,7 +115,7 @@ func groupBrokers(
 	for i, name := range slices.Sorted(maps.Keys(members)) {
 		groups.impacts = append(groups.impacts, newImpact(name))
 		for _, id := range members[name] {
-			groups.numberOf.Set(id, i+1)
+			groups.assign(id, i)
 		}
 	}
 	return groups
@@ -119,43 +123,54 @@ func groupBrokers(
 
 // addPartition adds a partition to the impact of each domain whose failure harms it, and returns the worst effect.
 // The argument needed is how many replicas must be in sync for acks=all.
-func (d *domains) addPartition(tp state.TopicPartition, inSync []state.BrokerID, needed int) effect {
+//
+// The argument reported is the worst effect on the partition that another finding already names. Only a worse effect
+// adds the partition to d.exposed.
+func (d *domains) addPartition(tp state.TopicPartition, inSync []state.BrokerID, needed int, reported effect) effect {
 	if len(d.impacts) == 0 {
 		return survives
 	}
-	var buffer [8]int
-	places := buffer[:0]
+	replicaDomains := make([]int, 0, 8)
 	for _, id := range inSync {
-		if n := d.numberOf.Get(id); n > 0 {
-			places = append(places, n-1)
+		if domain, exists := d.domainOf(id); exists {
+			replicaDomains = append(replicaDomains, domain)
 		}
 	}
-	slices.Sort(places)
+	slices.Sort(replicaDomains)
 	worst := survives
-	d.hits = d.hits[:0]
-	// places is sorted, so each pass takes all in-sync replicas of one domain.
-	for len(places) > 0 {
-		domain := places[0]
-		// The position at which the next domain begins is the number of replicas in this one.
-		lost, _ := slices.BinarySearch(places, domain+1)
-		loss := &d.impacts[domain]
-		places = places[lost:]
-		switch remaining := len(inSync) - lost; {
-		case remaining == 0:
-			worst = goesOffline
-			loss.Offline++
-			if loss.Offline <= maxNamedOffline {
-				loss.Partitions = append(loss.Partitions, tp.String())
-			}
-		case len(inSync) >= needed && remaining < needed:
-			worst = refusesWrites
-			loss.BelowMinISR++
-		default:
-			continue
+	// Each pass takes all replicas of one domain. For [0 0 2], domain 0 loses two replicas, and domain 2 loses one.
+	for len(replicaDomains) > 0 {
+		domain, lost := replicaDomains[0], 0
+		for len(replicaDomains) > 0 && replicaDomains[0] == domain {
+			replicaDomains = replicaDomains[1:]
+			lost++
 		}
-		d.hits = append(d.hits, domain)
+		e := d.addLoss(domain, tp, len(inSync), lost, needed)
+		if e < reported {
+			d.exposed[e] = append(d.exposed[e], exposure{tp, domain})
+		}
+		worst = min(worst, e)
 	}
 	return worst
+}
+
+// addLoss adds a partition to the impact of a domain whose failure takes some of its in-sync replicas, and returns the
+// effect. A partition that already refuses writes counts only if it goes offline.
+func (d *domains) addLoss(domain int, tp state.TopicPartition, inSync, lost, needed int) effect {
+	impact, remaining := &d.impacts[domain], inSync-lost
+	isWritableNow := inSync >= needed
+	switch {
+	case remaining == 0:
+		impact.Offline++
+		if impact.Offline <= maxNamedOffline {
+			impact.Partitions = append(impact.Partitions, tp.String())
+		}
+		return goesOffline
+	case isWritableNow && remaining < needed:
+		impact.BelowMinISR++
+		return refusesWrites
+	}
+	return survives
 }
 
 // SiteFailures returns the damage if each site fails, sorted by name. It is nil without sites, and
@@ -189,7 +204,7 @@ func failureRisks(c *cluster) (found []Finding) {
 	brokers, racks, sites := failureDomains(c)
 	for e := range numEffects {
 		for _, r := range []*failureRisk{{c, brokers, "broker", e}, {c, racks, "rack", e}, {c, sites, "site", e}} {
-			if len(r.impacts) >= 2 && r.harmed(r.worst()) > 0 {
+			if len(r.impacts) >= 2 && r.harmed(r.worstDomain()) > 0 {
 				found = append(found, r.finding())
 			}
 		}
@@ -213,7 +228,8 @@ func (r *failureRisk) harmed(domain int) int {
 	return r.impacts[domain].BelowMinISR
 }
 
-func (r *failureRisk) worst() (worst int) {
+// worstDomain returns the domain whose failure harms the most partitions.
+func (r *failureRisk) worstDomain() (worst int) {
 	for domain := range r.impacts {
 		if r.harmed(domain) > r.harmed(worst) {
 			worst = domain
@@ -254,7 +270,7 @@ func (r *failureRisk) finding() Finding {
 	partitions := lists.Map(r.exposed[r.effect], func(e exposure) state.TopicPartition { return e.TopicPartition })
 	return Finding{
 		Code:       r.noun + "_failure",
-		Summary:    fmt.Sprintf("If a %s fails, up to %s", r.noun, r.harmWords(r.worst())),
+		Summary:    fmt.Sprintf("If a %s fails, up to %s", r.noun, r.harmWords(r.worstDomain())),
 		Detail:     r.detail(r.exposed[r.effect]),
 		Partitions: slices.Compact(partitions),
 		subject:    fmt.Sprint(r.effect),
@@ -269,34 +285,37 @@ func exposedTopics(list []exposure) []string {
 func (r *failureRisk) detail(list []exposure) string {
 	topics := exposedTopics(list)
 	return fmt.Sprintf("The worst case is a failure of %s. Topics at risk: %s. %s",
-		r.name(r.worst()), fewNames(topics), r.advice(topics))
+		r.name(r.worstDomain()), fewNames(topics), r.advice(topics))
 }
 
 // markIfWorse is Finding.markIfWorse for the risk of a failure. The risk is worse if the worst failure harms more
 // partitions, or if all failures together do. Moving risk between the less harmful failures does not count.
 func (r *failureRisk) markIfWorse(f, old *Finding) bool {
-	before := &failureRisk{domains: &domains{impacts: make([]plans.FailureImpact, len(r.impacts))}, effect: r.effect}
+	harmless := &domains{impacts: make([]plans.FailureImpact, len(r.impacts))}
+	before := &failureRisk{domains: harmless, effect: r.effect}
 	if old != nil {
 		before = old.risk
 	}
 	known := lists.Set(before.exposed[r.effect])
 	isNew := func(e exposure) bool { return !known[e] && r.harmed(e.domain) > before.harmed(e.domain) }
 	added := lists.Filter(r.exposed[r.effect], isNew)
-	was := before.harmed(before.worst())
-	switch {
-	case len(added) == 0:
+	if len(added) == 0 {
 		return false
-	case r.harmed(r.worst()) > was:
-		// The summary already names the worst failure.
-	case r.total() > before.total():
+	}
+	harmedBefore := before.harmed(before.worstDomain())
+	worstCaseGrows := r.harmed(r.worstDomain()) > harmedBefore
+	totalGrows := r.total() > before.total()
+	if !worstCaseGrows && !totalGrows {
+		return false
+	}
+	if !worstCaseGrows {
+		// The summary is about the worst case. Replace it with the worst of the failures that the plan makes worse.
 		byHarm := func(a, b exposure) int { return cmp.Compare(r.harmed(a.domain), r.harmed(b.domain)) }
 		domain := slices.MaxFunc(added, byHarm).domain
 		f.Summary = fmt.Sprintf("If %s fails, %s", r.name(domain), r.harmWords(domain))
-		was = before.harmed(domain)
-	default:
-		return false
+		harmedBefore = before.harmed(domain)
 	}
-	f.Summary += " (" + countFigure(was).words + " without this plan)"
+	f.Summary += " (" + countFigure(harmedBefore).words + " without this plan)"
 	f.Detail, f.newlyAffected = r.detail(added), exposedTopics(added)
 	return true
 }
@@ -314,8 +333,8 @@ func (r *failureRisk) advice(topics []string) string {
 		if r.effect == refusesWrites {
 			survivors = r.cluster.minISR(t)
 		}
-		switch needed := replicasToSurvive(sizes, survivors); {
-		case needed == 0:
+		switch needed, isPossible := replicasToSurvive(sizes, survivors); {
+		case !isPossible:
 			alternative := sentenceIf(survivors > 1, ", or lower min_insync_replicas")
 			return fmt.Sprintf("The cluster is too small to prevent that. Add a %s%s.", r.noun, alternative)
 		case needed > t.ReplicationFactor() && r.noun == "rack":
@@ -350,26 +369,33 @@ func (r *failureRisk) usableBrokersByDomain() []int {
 	sizes := make([]int, len(r.impacts))
 	for _, b := range r.cluster.snapshot.Brokers {
 		block := r.cluster.config.DeclaredBroker(b.ID)
-		if n := r.numberOf.Get(b.ID); n > 0 && !block.Drain && !block.Dead {
-			sizes[n-1]++
+		stays := !block.Drain && !block.Dead
+		if domain, exists := r.domainOf(b.ID); exists && stays {
+			sizes[domain]++
 		}
 	}
 	return sizes
 }
 
-// replicasToSurvive returns the lowest replication factor that leaves enough replicas if any one domain fails.
-// It returns 0 if there are too few brokers. The list has the number of brokers in each domain.
-func replicasToSurvive(sizes []int, survivors int) int {
-	for perDomain := 1; len(sizes) > 0 && perDomain <= slices.Max(sizes); perDomain++ {
+// replicasToSurvive returns the lowest replication factor that leaves the given number of survivors if any one domain
+// fails. sizes has the number of brokers in each domain. For example, 2 survivors need 3 replicas with three racks, but
+// 4 replicas with two racks. isPossible is false if there are too few brokers.
+func replicasToSurvive(sizes []int, survivors int) (factor int, isPossible bool) {
+	if len(sizes) == 0 {
+		return 0, false
+	}
+	// If no domain has more than perDomain replicas, a failure takes at most that many.
+	for perDomain := 1; perDomain <= slices.Max(sizes); perDomain++ {
+		factor = survivors + perDomain
 		places := 0
 		for _, size := range sizes {
 			places += min(size, perDomain)
 		}
-		if places >= survivors+perDomain {
-			return survivors + perDomain
+		if places >= factor {
+			return factor, true
 		}
 	}
-	return 0
+	return 0, false
 }
 
 // fewNames quotes the first names of a list, and counts the others.

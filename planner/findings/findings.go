@@ -87,12 +87,13 @@ type Finding struct {
 	// fullSoon has the brokers whose disks fill within FullSoon. A plan that copies to such a broker shows the finding
 	// even if it is old.
 	fullSoon []state.BrokerID
-	// edit names the attribute that causes the finding. Warnings joins the findings with the same subject and edit.
+	// edit names the attribute, or the group of attributes, whose change causes the finding. The function Warnings joins
+	// the findings with the same address, topic and edit.
 	edit string
 	// addition has the sentences that this finding contributes if it is joined to another finding with the same edit.
 	addition []string
-	// settings are set if the finding is about single settings. A merge then shows an old finding only if it changes
-	// one of these settings.
+	// settings lists the keys that the finding is about, if it is about single keys. The plan of a merge shows such a
+	// finding if it is new, or if the merge changes one of these keys.
 	settings []plans.Key
 	// newlyAffected are the topics with partitions that the plan newly exposes to the failure in the field risk.
 	newlyAffected []string
@@ -111,7 +112,9 @@ func (f *Finding) Kind() diag.Kind { return diag.Lookup(f.Code).Kind }
 
 // IsStanding reports whether a finding can stay for long without harm, so that a daily report need not repeat it.
 func (f *Finding) IsStanding() bool {
-	return (f.Kind() == diag.Risky || f.Kind() == diag.Ineffective) && !f.isImminent && !f.failsNow
+	isMinor := f.Kind() == diag.Risky || f.Kind() == diag.Ineffective
+	isUrgent := f.isImminent || f.failsNow
+	return isMinor && !isUrgent
 }
 
 // figure is the size of a problem, by which Compare decides whether a plan makes it worse. A finding with the zero
@@ -160,10 +163,11 @@ type Change struct {
 	Plan *plans.Plan
 }
 
-// Compare returns three groups of findings about a plan. The first describes the plan's changes. The second has the
-// problems that are new or worse with the plan, and their summaries also give the size without the plan. The third has
-// the problems in the plan's scope that are Broken or Ineffective, even if they are old. It ends with the topics in
-// scope that will still refuse writes.
+// Compare returns these findings about a plan:
+//   - the effects of the plan's changes
+//   - the problems that are new or worse with the plan, whose summaries also give the size without the plan
+//   - the problems in the plan's scope that are Broken or Ineffective, even if they are old
+//   - the topics in scope that will still refuse writes
 //
 // The result includes the findings that the configuration turns off, since policies see them.
 func Compare(d *config.Desired, c Change) (shown []Finding) {
@@ -204,7 +208,8 @@ func (c Change) copiesTo(brokers []state.BrokerID) bool {
 
 // leavesAlone reports whether the plan belongs to a merge that changes none of the given settings.
 func (c Change) leavesAlone(settings []plans.Key) bool {
-	return len(settings) > 0 && c.Plan != nil && c.Plan.Scope.ByKeys && !slices.ContainsFunc(settings, c.Plan.Scope.HasKey)
+	isOfMerge := c.Plan != nil && c.Plan.Scope.ByKeys
+	return isOfMerge && len(settings) > 0 && !slices.ContainsFunc(settings, c.Plan.Scope.HasKey)
 }
 
 // markIfWorse reports whether a finding is new (old is nil) or worse, and then adds the old figure to its summary. A
@@ -213,17 +218,19 @@ func (f *Finding) markIfWorse(old *Finding) bool {
 	if f.risk != nil {
 		return f.risk.markIfWorse(f, old)
 	}
+	addOldFigure := func(words string) { f.Summary += sentenceIf(words != "", " (%s without this plan)", words) }
 	if old == nil {
-		old = &Finding{figure: figure{words: f.figure.none}}
-	} else if f.figure.value <= old.figure.value || f.figure.words == old.figure.words {
-		isSooner := f.figure.timeLeft < old.figure.timeLeft/2
-		f.Summary += sentenceIf(isSooner, " (in %s without this plan)", phrase.Roughly(old.figure.timeLeft))
-		return isSooner
+		addOldFigure(f.figure.none)
+		return true
 	}
-	if old.figure.words != "" {
-		f.Summary += " (" + old.figure.words + " without this plan)"
+	isVisiblyLarger := f.figure.value > old.figure.value && f.figure.words != old.figure.words
+	isMuchSooner := f.figure.timeLeft < old.figure.timeLeft/2
+	if isVisiblyLarger {
+		addOldFigure(old.figure.words)
+	} else if isMuchSooner {
+		addOldFigure("in " + phrase.Roughly(old.figure.timeLeft))
 	}
-	return true
+	return isVisiblyLarger || isMuchSooner
 }
 
 // Concerns reports whether a scope has the finding's address, or a topic that it affects.

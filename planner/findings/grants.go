@@ -21,7 +21,7 @@ func ineffectiveGrants(c *cluster) (found []Finding) {
 	if len(c.config.Principals) == 0 {
 		return nil
 	}
-	denials := slices.DeleteFunc(slices.Clone(c.snapshot.ACLs()), func(acl state.ACL) bool { return !acl.Deny })
+	denials := lists.Filter(c.snapshot.ACLs(), func(acl state.ACL) bool { return acl.Deny })
 	others := undeclaredPrincipals(c)
 	type identity struct{ code, subject string }
 	indexOf := map[identity]int{}
@@ -106,7 +106,7 @@ func (c *cluster) uselessGrant(acl state.ACL, denials []state.ACL) (found []Find
 func readersWithoutGroup(c *cluster) (found []Finding) {
 	hasGroup := map[string]bool{}
 	reads := map[string]state.ACL{}
-	for _, acl := range slices.Backward(c.snapshot.ACLs()) {
+	for _, acl := range slices.Backward(c.snapshot.ACLs()) { // Going backward leaves each principal's first ACL in reads.
 		switch {
 		case acl.Kind == state.OnGroup && acl.Allows(state.OpRead, acl.Resource):
 			hasGroup[acl.Principal] = true
@@ -117,7 +117,8 @@ func readersWithoutGroup(c *cluster) (found []Finding) {
 	for i := range c.config.Principals {
 		block := &c.config.Principals[i]
 		read, isReader := reads[block.Name]
-		if !isReader || hasGroup[block.Name] || hasGroup[state.AnyUser] || block.Name == state.AnyUser {
+		canJoinGroup := hasGroup[block.Name] || hasGroup[state.AnyUser]
+		if !isReader || canJoinGroup || block.Name == state.AnyUser {
 			continue
 		}
 		delete(reads, block.Name) // A principal with several blocks gets only one finding.
@@ -148,6 +149,7 @@ func hostAdvice(host string) string {
 	case address.Is4(), address.Zone() != "":
 		return ""
 	}
+	// Java writes "::ffff:10.0.0.1" as "10.0.0.1", and "::1" as "0:0:0:0:0:0:0:1".
 	spelling := address.Unmap().String()
 	if !address.Is4In6() {
 		groups := strings.Split(address.StringExpanded(), ":")
@@ -160,7 +162,9 @@ func hostAdvice(host string) string {
 // lacksTopicOf reports whether an ACL names a single topic that does not exist, and that neither ballast nor an
 // application is going to create.
 func (c *cluster) lacksTopicOf(acl state.ACL) bool {
-	if _, isPrefix := acl.Prefix(); isPrefix || acl.Kind != state.OnTopic || c.snapshot.Topic(acl.Name) != nil {
+	_, isPrefix := acl.Prefix()
+	namesOneTopic := acl.Kind == state.OnTopic && !isPrefix
+	if !namesOneTopic || c.snapshot.Topic(acl.Name) != nil {
 		return false
 	}
 	d := c.config
@@ -200,7 +204,8 @@ func undeclaredPrincipals(c *cluster) map[string]string {
 	return others
 }
 
-// certificatePart matches the start of a part of a distinguished name, with the spaces around it.
+// certificatePart matches the start of a part of a distinguished name, with the spaces around it. In
+// "CN=till , ou = shop", the second match is "l , ou = ". The "l" shows that the comma is not escaped.
 var certificatePart = regexp.MustCompile(`(?i)(^|[^\\ ] *,) *(CN|OU|O|L|ST|C|DC|UID|STREET) *= *`)
 
 // usualSpelling returns a principal in the spelling that Kafka gives to clients. The type is "User". A certificate
@@ -214,7 +219,8 @@ func usualSpelling(principal string, others map[string]string) string {
 	}
 	name = certificatePart.ReplaceAllStringFunc(strings.TrimSpace(name), func(part string) string {
 		m := certificatePart.FindStringSubmatch(part)
-		return strings.ReplaceAll(m[1], " ", "") + strings.ToUpper(m[2]) + "="
+		upToComma, key := m[1], m[2]
+		return strings.ReplaceAll(upToComma, " ", "") + strings.ToUpper(key) + "="
 	})
 	spelling := kind + ":" + name
 	if other, exists := others[strings.ToLower(spelling)]; exists {

@@ -40,12 +40,16 @@ var healthRules = []struct {
 	}, {
 		code: UnderMinISR, one: "is below min.insync.replicas", many: "are below min.insync.replicas",
 		advice: ". Producers with acks=all fail.",
-		holds:  func(s *state.Snapshot, p *state.Partition, n int) bool { return n > 0 && !s.Writable(p, n) },
+		holds: func(s *state.Snapshot, p *state.Partition, minISR int) bool {
+			return minISR > 0 && !s.Writable(p, minISR)
+		},
 	}, {
 		code: AtMinISR, one: "is at min.insync.replicas", many: "are at min.insync.replicas",
 		advice: ". One more failure stops acks=all writes.",
-		holds: func(_ *state.Snapshot, p *state.Partition, n int) bool {
-			return n > 0 && len(p.ISR) == n && len(p.Replicas)-len(p.Adding) > n
+		holds: func(_ *state.Snapshot, p *state.Partition, minISR int) bool {
+			isAtMinISR := minISR > 0 && len(p.ISR) == minISR
+			shouldBeInSync := len(p.Replicas) - len(p.Adding)
+			return isAtMinISR && shouldBeInSync > minISR
 		},
 	}, {
 		code: UnderReplicated, one: "is under-replicated", many: "are under-replicated",
@@ -75,14 +79,15 @@ func unhealthyPartitions(c *cluster) (found []Finding) {
 	for r, rule := range healthRules {
 		isUpToTheHost := rule.code == NotPreferred && c.config.Cluster.Hosted
 		if n := len(affected[r]); n > 0 && !isUpToTheHost {
+			advice := rule.advice
 			var remedies []diag.Remedy
 			if rule.code == NotPreferred {
-				rule.advice, remedies = electionAdvice(c.config, c.snapshot, affected[r])
+				advice, remedies = electionAdvice(c.config, c.snapshot, affected[r])
 			}
 			found = append(found, Finding{
 				Code:       rule.code,
 				Summary:    phrase.Count(n, "partition") + " " + english.PluralWord(n, rule.one, rule.many),
-				Detail:     phrase.List("%s", affected[r]) + rule.advice,
+				Detail:     phrase.List("%s", affected[r]) + advice,
 				Remedies:   remedies,
 				Partitions: affected[r],
 				figure:     countFigure(n),
@@ -94,6 +99,7 @@ func unhealthyPartitions(c *cluster) (found []Finding) {
 
 // electionAdvice suggests an election if one of the partitions has a preferred leader that can take over. If a
 // preferred leader must not lead, which can happen after a cancelled move, it suggests the demotion instead.
+// The text follows a list of partitions, so it begins with a full stop.
 func electionAdvice(d *config.Desired, s *state.Snapshot, partitions []state.TopicPartition) (string, []diag.Remedy) {
 	prefersDead := func(tp state.TopicPartition) bool {
 		p := s.Partition(tp)
@@ -115,6 +121,7 @@ func electionAdvice(d *config.Desired, s *state.Snapshot, partitions []state.Top
 }
 
 // demotedAmongPreferred returns the preferred leaders of the given partitions that have leaders = false, sorted.
+// It skips a partition whose current leader is demoted too, because an election would make nothing worse there.
 func demotedAmongPreferred(d *config.Desired, s *state.Snapshot, partitions []state.TopicPartition) []state.BrokerID {
 	var demoted []state.BrokerID
 	for _, tp := range partitions {

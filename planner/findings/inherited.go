@@ -38,7 +38,8 @@ func diagnoseInherited(c *cluster, p *plans.Plan) (found []Finding) {
 			continue
 		}
 		t := topicChange{Change: change, cluster: c, before: before, after: after}
-		// The topic's own configs do not change, so each side has the values of the topic in that state.
+		// A transition computes its new values from a topic's own changes, and here there are none. So take the new
+		// values from the topic after the plan, which already has the new defaults.
 		t.configs = plans.NewConfigTransition(before, nil, c.inheritance)
 		t.configs.After = plans.NewConfigTransition(after, nil, c.inheritance).After
 		for i := range t.Config {
@@ -54,7 +55,8 @@ func diagnoseInherited(c *cluster, p *plans.Plan) (found []Finding) {
 			rule(&t)
 		}
 		for _, f := range t.found {
-			f.Source, f.Detail = defaults.Source, joinSentences("It inherits this from "+defaults.Block+".",
+			f.Source = defaults.Source
+			f.Detail = joinSentences("It inherits this from "+defaults.Block+".",
 				sentenceIf(before.Internal, "Kafka keeps the state of groups or transactions in it."), f.Detail)
 			found = append(found, f)
 		}

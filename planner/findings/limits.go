@@ -45,8 +45,11 @@ func retainedBy(limit state.Limit, measured *state.Topic) retained {
 	for i := range measured.Partitions {
 		rate := float64(measured.Partitions[i].WriteRate.BytesPerSecond)
 		r.bytes += limit.BytesAt(rate)
-		if rate > 0 && limit.Bytes/rate < r.seconds {
-			r.seconds, r.bySize = limit.Bytes/rate, true
+		if rate <= 0 {
+			continue
+		}
+		if secondsToFill := limit.Bytes / rate; secondsToFill < r.seconds {
+			r.seconds, r.bySize = secondsToFill, true
 		}
 	}
 	return r
@@ -74,10 +77,10 @@ func wholeBytes(bytes float64) int64 { return int64(min(bytes, 1<<62)) }
 
 // retentionLimits returns the limits of a topic before and after a plan. It returns false unless cleanup.policy is
 // "delete" in both states. Either topic can be nil.
-func retentionLimits(c *cluster, before, after *state.Topic) (was, now state.Limit, apply bool) {
+func retentionLimits(c *cluster, before, after *state.Topic) (oldLimit, newLimit state.Limit, ok bool) {
 	for _, t := range []*state.Topic{before, after} {
 		if t == nil || c.value(t, state.CleanupPolicy) != "delete" {
-			return was, now, false
+			return oldLimit, newLimit, false
 		}
 	}
 	return c.inheritance.RetentionOf(before).Total, c.inheritance.RetentionOf(after).Total, true
@@ -85,8 +88,8 @@ func retentionLimits(c *cluster, before, after *state.Topic) (was, now state.Lim
 
 // retentionInEffect returns plans.Change.InEffect, or "" if the topic has no measured traffic.
 func retentionInEffect(c *cluster, before, after *state.Topic) string {
-	was, now, apply := retentionLimits(c, before, after)
-	if !apply || was == now {
+	oldLimit, newLimit, ok := retentionLimits(c, before, after)
+	if !ok || oldLimit == newLimit {
 		return ""
 	}
 	writes := UsersOf(before).Writes
@@ -94,7 +97,7 @@ func retentionInEffect(c *cluster, before, after *state.Topic) string {
 		return ""
 	}
 	rate := sentenceIf(writes.Approximate, "~") + phrase.Bytes(writes.BytesPerSecond)
-	return fmt.Sprintf("%s -> %s at %s/s", retainedBy(was, before), retainedBy(now, before), rate)
+	return fmt.Sprintf("%s -> %s at %s/s", retainedBy(oldLimit, before), retainedBy(newLimit, before), rate)
 }
 
 // cappedRetention warns if retention.ms rises, but retention.bytes deletes records sooner.
@@ -102,17 +105,21 @@ func cappedRetention(t *topicChange) {
 	if !t.updates(state.RetentionMs) {
 		return
 	}
-	was, now, apply := retentionLimits(t.cluster, t.before, t.after)
+	oldLimit, newLimit, ok := retentionLimits(t.cluster, t.before, t.after)
 	// If an edit makes retention.ms unlimited and also changes retention.bytes, the size limit is intended.
-	isIntended := math.IsInf(now.Seconds, 1) && now.Bytes != was.Bytes
-	if !apply || now.Seconds <= was.Seconds || isIntended {
+	isIntended := math.IsInf(newLimit.Seconds, 1) && newLimit.Bytes != oldLimit.Bytes
+	rises := ok && newLimit.Seconds > oldLimit.Seconds
+	if !rises || isIntended {
 		return
 	}
-	isAtLimit := func(p state.Partition) bool { return !p.WriteRate.Known && now.IsReachedBy(t.before.WholeSize(&p)) }
-	why := fmt.Sprintf("retention.bytes limits each partition to %s. Raise that limit, too.", byteWords(now.Bytes))
+	// Without a write rate, only the size of a partition shows that retention.bytes decides.
+	isAtLimit := func(p state.Partition) bool {
+		return !p.WriteRate.Known && newLimit.IsReachedBy(t.before.WholeSize(&p))
+	}
+	why := fmt.Sprintf("retention.bytes limits each partition to %s. Raise that limit, too.", byteWords(newLimit.Bytes))
 	const clearlyShorter = 0.9
-	declaredSeconds := min(now.Seconds, longestAge.Seconds())
-	if kept := retainedBy(now, t.before); kept.seconds < clearlyShorter*declaredSeconds {
+	declaredSeconds := min(newLimit.Seconds, longestAge.Seconds())
+	if kept := retainedBy(newLimit, t.before); kept.seconds < clearlyShorter*declaredSeconds {
 		problem := "keeps records for only " + kept.age() + ", although retention.ms rises"
 		t.warn("retention_capped", "config."+state.RetentionMs, problem, UsersOf(t.before).describeProducers(), why)
 	} else if slices.ContainsFunc(t.before.Partitions, isAtLimit) {

@@ -74,8 +74,8 @@ func NeedsOf(d *config.Desired, s *state.Snapshot, p *plans.Plan) Needs {
 			add(c)
 		}
 	}
-	// All topics of a disk decide when it is full. Compacted topics take seconds to sample, and the forecast
-	// uses their rates only to find a surge on a disk that is low on space.
+	// A forecast needs the rates of all topics on a disk. Compacted topics take seconds to sample, so they are left out
+	// unless a disk is low on space. Only then does the forecast use their rates, to find a surge.
 	isLowOnSpace := len(s.BrokersLowOnSpace()) > 0
 	for i := range s.Topics {
 		t := &s.Topics[i]
@@ -92,8 +92,8 @@ func NeedsOf(d *config.Desired, s *state.Snapshot, p *plans.Plan) Needs {
 	return n
 }
 
-// promotesByTraffic reports whether a plan ends a demotion, and has the time to measure the traffic that it should even
-// out. It has none if it also demotes a broker, which is urgent.
+// promotesByTraffic reports whether a plan gives leaders back to a demoted broker, and should choose them by their
+// traffic. A plan that also demotes a broker is urgent, so it does not wait for the traffic to be measured.
 func promotesByTraffic(p *plans.Plan) bool {
 	endsDemotion := func(c plans.Change) bool {
 		return slices.ContainsFunc(c.Assignments, func(a plans.Assignment) bool { return a.EndsDemotion() })
@@ -117,7 +117,8 @@ func clusterCodes(d *config.Desired, p *plans.Plan) (codes []string) {
 	}
 	for _, c := range p.Values {
 		codes = append(codes, "limits_ballast")
-		if c.Cause == "" && slices.ContainsFunc(c.Values, isByteRate) {
+		isOfAbsentPrincipal := c.Cause != ""
+		if !isOfAbsentPrincipal && slices.ContainsFunc(c.Values, isByteRate) {
 			codes = append(codes, "quota_throttles")
 		}
 	}

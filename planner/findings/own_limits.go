@@ -33,8 +33,8 @@ func limitsOfBallast(c *cluster, p *plans.Plan) (found []Finding) {
 			if c.config.Journal.Backend == config.KafkaJournal && isByteRate(v) {
 				least = minJournalRate
 			}
-			if limit := loweredOwnLimit(c, change.Entity, &v); limit.limit() < least {
-				words := plans.ValueWords(change.Entity, v.Name, limit.value)
+			if lowered := loweredOwnLimit(c, change.Entity, &v); lowered.limit() < least {
+				words := plans.ValueWords(change.Entity, v.Name, lowered.value)
 				found = append(found, c.aboutValue("limits_ballast", change.Entity, v.Name,
 					fmt.Sprintf("%s = %s also limits ballast", v.Name, words),
 					"Its requests can then time out, also those that would undo this change. Use a higher value"+
@@ -50,11 +50,12 @@ func isByteRate(v plans.ValueEdit) bool {
 	return v.Name == state.ProducerRate || v.Name == state.ConsumerRate
 }
 
-// loweredOwnLimit returns the limit that applies to ballast after an edit. It returns no limit unless the edit lowers
-// it.
+// loweredOwnLimit returns the limit that applies to ballast after an edit. If the edit does not lower that limit, the
+// result is the zero binding, which means unlimited.
 func loweredOwnLimit(c *cluster, e state.Entity, v *plans.ValueEdit) binding {
 	if e.Kind() != state.Quotas {
-		if before, after := (binding{value: v.Before}), (binding{value: v.After}); after.limit() < before.limit() {
+		before, after := binding{value: v.Before}, binding{value: v.After}
+		if after.limit() < before.limit() {
 			return after
 		}
 		return binding{}

@@ -17,7 +17,8 @@ func UnguardedDisks(d *config.Desired, s *state.Snapshot, length time.Duration) 
 	var filling []string
 	for _, id := range s.LiveBrokers() {
 		for _, disk := range separateDisks(forecast.Broker(id)) {
-			if *disk.Percent(max(disk.Used, disk.UsedAt(length))) >= unguardedPercent {
+			peak := max(disk.Used, disk.UsedAt(length))
+			if *disk.Percent(peak) >= unguardedPercent {
 				name := fmt.Sprintf("broker %d", id) + sentenceIf(disk.Path != "", " %q", disk.Path)
 				filling = append(filling, fmt.Sprintf("%s (%s free)", name, phrase.Bytes(disk.Capacity-disk.Used)))
 			}

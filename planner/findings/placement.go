@@ -48,7 +48,8 @@ type Placement struct {
 	BrokersByRack string
 	// EvensReplicaCounts is set if a topic has balance = "topic", and every topic can use every eligible broker.
 	EvensReplicaCounts bool
-	// CopiesByCount is set if a topic with balance = "topic" gets copies, which do not follow the room on the disks.
+	// CopiesByCount is set if a topic with balance = "topic" gets copies. Such copies even out the numbers of replicas,
+	// not the use of the disks.
 	CopiesByCount bool
 	// Disks is the forecast of the disks with the plan.
 	Disks state.DiskForecast
@@ -98,7 +99,7 @@ type StuckReason int
 const (
 	Unregistered  StuckReason = iota // Kafka refuses every replica list that names the broker.
 	UnknownRack                      // The broker is down, and rack rules need its rack.
-	Restarting                       // The broker is down, and the new lists add it, or are shorter and keep it.
+	Restarting                       // The broker is down. A change adds it, or keeps it while removing replicas.
 	NoOtherLeader                    // The broker has leaders = false, but still leads the partitions.
 	PinOutOfScope                    // The replicas must leave the broker, but their pins are outside of the scope.
 	Cordoned                         // The broker is cordoned, but does not drain.
@@ -126,8 +127,8 @@ type PlacedTopic struct {
 	WithoutLeaderPlace []state.TopicPartition
 	// LeaderPlaceIsClosed is true if no broker in that place can take a replica of the topic.
 	LeaderPlaceIsClosed bool
-	// LosingLeaderPlace are the partitions of a topic outside of the scope that lose their last replica
-	// in a place that leaders.required demands.
+	// LosingLeaderPlace are the partitions that lose their last replica in a place that leaders.required demands. That
+	// happens only to a topic outside of the plan's scope.
 	LosingLeaderPlace []state.TopicPartition
 	// LaggingLeaders are the partitions whose pin or leader preference names a replica that is out of sync.
 	LaggingLeaders Waiting

@@ -115,7 +115,8 @@ func stuckPartitions(p *placedPlan) (found []Finding) {
 				summary := fmt.Sprintf(words.summary, row.ID, phrase.Count(len(stuck), "partition"))
 				detail := fmt.Sprintf(words.detail, phrase.List("%s", stuck))
 				f := p.aboutBroker(words.code, row.ID, summary, detail)
-				if p.config.DeclaredBroker(row.ID).Dead && !row.Drains {
+				isRebuildLeftOut := p.config.DeclaredBroker(row.ID).Dead && !row.Drains
+				if isRebuildLeftOut {
 					f.Remedies = []diag.Remedy{rebuild(row.ID)}
 				} else if words.remedies != nil {
 					f.Remedies = words.remedies(row.ID)
@@ -173,7 +174,8 @@ func (p *placedPlan) brokersWhere(holds func(b *PlacedBroker, row *plans.Broker)
 	return ids
 }
 
-// unevenData returns one finding if a plan leaves the disks far apart, or else the bytes.
+// unevenData returns at most one finding about unevenly spread data. It compares how full the disks are. If that gives
+// no finding, it compares how many bytes the brokers hold.
 func unevenData(p *placedPlan) []Finding {
 	if found := disksFarApart(p); len(found) > 0 {
 		return found
@@ -193,7 +195,9 @@ func unevenBytes(p *placedPlan) []Finding {
 			bytesPerWeight = append(bytesPerWeight, p.plan.Brokers[i].After.Bytes/b.Weight)
 		}
 	}
-	if !p.EvensReplicaCounts || p.plan.Summary.ReplicasAdded == 0 || p.plan.Balance != nil || len(bytesPerWeight) == 0 {
+	copiesToEvenCounts := p.EvensReplicaCounts && p.plan.Summary.ReplicasAdded > 0
+	usesBalanceBlock := p.plan.Balance != nil
+	if !copiesToEvenCounts || usesBalanceBlock || len(bytesPerWeight) == 0 {
 		return nil
 	}
 	least, most := slices.Min(bytesPerWeight), slices.Max(bytesPerWeight)
@@ -249,8 +253,9 @@ func smallDomains(p *placedPlan) (found []Finding) {
 		if len(growing) == 0 || otherReplicas == 0 {
 			continue
 		}
-		// The ratio compares the replicas per unit of weight inside the domain with those outside of it.
-		if ratio := float64(d.RequiredReplicas) * otherWeight / (weight * otherReplicas); ratio > maxRatio {
+		// This is the domain's load, RequiredReplicas/weight, divided by the others' load, otherReplicas/otherWeight.
+		ratio := float64(d.RequiredReplicas) * otherWeight / (weight * otherReplicas)
+		if ratio > maxRatio {
 			named = append(named, growing...)
 			summary := fmt.Sprintf("Broker %s will hold %.1f times as many replicas as a broker in other %ss",
 				phrase.List("%d", growing), ratio, d.Kind)

@@ -37,13 +37,17 @@ func unknownSizes(p *placedPlan) []Finding {
 // stuckForeignMoves names the moves of other tools that copy to a dead broker. If the journal could not be read, it
 // names none, since the moves could be ballast's own.
 func stuckForeignMoves(p *placedPlan) []Finding {
+	if p.live.IsUnread(state.PartJournal) {
+		return nil
+	}
 	var foreign []state.TopicPartition
 	for _, m := range p.plan.InFlight {
-		if !m.Ours && len(m.Adding) > 0 && !p.live.IsUnread(state.PartJournal) {
+		if !m.Ours && len(m.Adding) > 0 {
 			foreign = append(foreign, state.TopicPartition{Topic: m.Topic, Partition: m.Partition})
 		}
 	}
 	found := StuckMoves(p.config, p.live, foreign)
+	// A plan without a journal cannot tell who has started a move. StarterUnknown is then set for all moves.
 	if len(found) > 0 && p.plan.InFlight[0].StarterUnknown {
 		found[0].Summary = "A dead broker is the target of the move of " + phrase.List("%s", found[0].Partitions)
 		found[0].Detail = "Such a move cannot finish. If ballast has started it, apply replaces it. " +
@@ -75,16 +79,19 @@ func slowCopies(p *placedPlan) []Finding {
 // Another tool may have left them. It skips the brokers of ballast's running moves.
 func existingThrottles(p *placedPlan) []Finding {
 	var rates []string
-	var copying []state.BrokerID
+	var inOurMoves []state.BrokerID
 	for _, m := range p.plan.InFlight {
 		if m.Ours {
-			copying = state.Union(copying, slices.Concat(m.Target, m.Removing)...)
+			inOurMoves = state.Union(inOurMoves, slices.Concat(m.Target, m.Removing)...)
 		}
 	}
 	for _, row := range p.plan.Brokers {
 		b := p.live.Broker(row.ID)
+		if b == nil || slices.Contains(inOurMoves, b.ID) {
+			continue
+		}
 		addIf := func(copies bool, key string) {
-			if copies && b != nil && b.Config[key].Value != "" && !slices.Contains(copying, b.ID) {
+			if copies && b.Config[key].Value != "" {
 				rate := int64(topicconfig.IntValue(b.Config[key].Value))
 				rates = append(rates, fmt.Sprintf("%s/s on broker %d (%s)", phrase.Bytes(rate), b.ID, key))
 			}
@@ -102,8 +109,8 @@ func existingThrottles(p *placedPlan) []Finding {
 		with(diag.Remedy{Purpose: "To remove what is left over", Command: phrase.ClearThrottlesCommand})}
 }
 
-// lowDiskSpace returns one finding for the topics that copy to brokers with little space left at their peak. A topic
-// for which the finding is turned off gets its own, since policies must still see it.
+// lowDiskSpace returns one finding for the topics that copy to brokers with little space left at their peak. If the
+// warning is turned off for a topic, that topic gets a separate finding, which only policies see.
 func lowDiskSpace(p *placedPlan) (found []Finding) {
 	tight := tightDisks(p)
 	if len(tight) == 0 {
@@ -143,7 +150,8 @@ func tightDisks(p *placedPlan) (tight []tightDisk) {
 		written := p.Disks.Broker(row.ID).WrittenIn(p.plan.Estimate.Duration())
 		growth := row.Peak.Bytes - row.Before.Bytes + written
 		isTight := b.WaitsForSpace || b.Free-growth < state.DiskReserve(b.Capacity)
-		if row.BytesIn == 0 || b.Free < 0 || !isTight {
+		isFreeUnknown := b.Free < 0
+		if row.BytesIn == 0 || isFreeUnknown || !isTight {
 			continue
 		}
 		summary := fmt.Sprintf("Low disk space: broker %d has %s free and gets up to %s more",
@@ -224,7 +232,9 @@ func sharedFileSystems(p *placedPlan) (found []Finding) {
 			var paths []string
 			var arriving int64
 			for j := first; j < len(dirs); j++ {
-				if d := dirs[j]; d.Usable.Known && d.Usable == dirs[first].Usable && d.Total == dirs[first].Total {
+				d := dirs[j]
+				hasSameFigures := d.Usable == dirs[first].Usable && d.Total == dirs[first].Total
+				if d.Usable.Known && hasSameFigures {
 					paths = append(paths, d.Path)
 					arriving += growth[j]
 				}

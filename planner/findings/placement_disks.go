@@ -12,8 +12,8 @@ import (
 
 // This file warns if a plan leaves some disks much fuller than others.
 
-// maxDiskGap is how many percentage points the disks can be apart without a warning. It exceeds the 10 points above the
-// mean that placement allows a disk.
+// maxDiskGap is how many percentage points the disks can be apart without a warning. Placement lets a disk be 10
+// points above the mean, so this limit must be higher than that.
 const maxDiskGap = 15
 
 // plannedDisk is the disk of an eligible broker after a plan.
@@ -49,7 +49,8 @@ func disksFarApart(p *placedPlan) []Finding {
 		return nil
 	}
 	summary := fmt.Sprintf("Disks will be between %.0f and %.0f %% full", emptiest.percent(), fullest.percent())
-	needsWeight := (p.CopiesByCount || hasNewPartitions) && emptiest.Capacity > fullest.Capacity
+	ignoresDiskSizes := p.CopiesByCount || hasNewPartitions
+	needsWeight := ignoresDiskSizes && emptiest.Capacity > fullest.Capacity
 	f := aboutPlan("bytes_uneven", summary, joinSentences(
 		fmt.Sprintf("Broker %d is the emptiest, and broker %d the fullest.", emptiest.Broker, fullest.Broker),
 		sentenceIf(hasNewPartitions, "That includes the size that the new partitions can reach."),
@@ -77,7 +78,8 @@ func (p *placedPlan) plannedDisks() (disks []plannedDisk) {
 	getsPartitions := p.plan.Summary.TopicsCreate+p.plan.Summary.PartitionsAdded > 0
 	for i, row := range p.plan.Brokers {
 		d := plannedDisk{Disk: p.Disks.Broker(row.ID), copied: row.BytesIn}
-		if !p.Brokers[i].Eligible || d.Disk == nil || d.MovesUnknownSizes {
+		isUseKnown := d.Disk != nil && !d.MovesUnknownSizes
+		if !p.Brokers[i].Eligible || !isUseKnown {
 			continue
 		}
 		if getsPartitions {
@@ -90,9 +92,10 @@ func (p *placedPlan) plannedDisks() (disks []plannedDisk) {
 
 // growthOf returns the bytes by which some topics are forecast to grow on a disk, as far as the disk has space.
 func growthOf(topics map[string]bool, d *state.Disk) (bytes int64) {
+	free := max(0, d.Capacity-d.Planned)
 	for _, growth := range d.Growing(state.ForecastPeriod) {
 		if topics[growth.Topic] {
-			bytes = min(bytes+growth.Bytes, max(0, d.Capacity-d.Planned))
+			bytes = min(bytes+growth.Bytes, free)
 		}
 	}
 	return bytes

@@ -55,8 +55,10 @@ func MissingVoters(s *state.Snapshot) []Finding {
 	}
 	left := len(s.Voters) - len(missing)
 	effect := "The quorum has no majority, so no partition gets a new leader."
-	if spare := left - len(s.Voters)/2; spare > 0 {
-		effect = fmt.Sprintf("After the loss of %s, no partition gets a new leader.", phrase.Count(spare, "more voter"))
+	if majority := len(s.Voters)/2 + 1; left >= majority {
+		fatalLosses := left - majority + 1
+		effect = fmt.Sprintf("After the loss of %s, no partition gets a new leader.",
+			phrase.Count(fatalLosses, "more voter"))
 	}
 	return []Finding{{
 		Code:    VoterDown,

@@ -20,6 +20,8 @@ import (
 
 // binding is the quota in effect for some clients and one key, such as producer_byte_rate.
 type binding struct {
+	// clients selects the clients, such as those of one user. quota is the entity whose value applies to them, which can
+	// be a default.
 	clients, quota state.Entity
 	key            string
 	// value is nil if the clients have no limit.
@@ -70,8 +72,11 @@ func (t clientTraffic) peak() (most int64) {
 	return most
 }
 
-// quotaUse is a principal and the key of a quota. The principal "" stands for all clients together.
+// quotaUse is a principal and the key of a quota.
 type quotaUse struct{ principal, key string }
+
+// allClients is the principal of a quotaUse that stands for all clients together.
+const allClients = ""
 
 // trafficByPrincipal divides the traffic of each topic evenly among the principals whose ACLs name it. Kafka does not
 // report traffic by principal.
@@ -82,9 +87,11 @@ func trafficByPrincipal(c *cluster) map[quotaUse]clientTraffic {
 			return
 		}
 		for _, principal := range principals {
-			all[quotaUse{principal, key}] = all[quotaUse{principal, key}].with(t, key, len(principals))
+			use := quotaUse{principal, key}
+			all[use] = all[use].with(t, key, len(principals))
 		}
-		all[quotaUse{key: key}] = all[quotaUse{key: key}].with(t, key, 1)
+		total := quotaUse{allClients, key}
+		all[total] = all[total].with(t, key, 1)
 	}
 	for i := range c.live.Topics {
 		if t := &c.live.Topics[i]; t.HasRates() && !t.Internal {
@@ -120,18 +127,19 @@ func quotaInEffect(c *cluster, e state.Entity, v *plans.ValueEdit) string {
 	if peak := c.clientTraffic()[quotaUse{e.Principal(), v.Name}].peak(); peak > 0 && e.Principal() != "" {
 		return fmt.Sprintf("%s; by its ACLs, the principal uses up to %s/s per broker", words, phrase.Bytes(peak))
 	}
-	if peak := c.clientTraffic()[quotaUse{key: v.Name}].peak(); peak > 0 {
+	if peak := c.clientTraffic()[quotaUse{allClients, v.Name}].peak(); peak > 0 {
 		return fmt.Sprintf("%s; all clients together use up to %s/s per broker", words, phrase.Bytes(peak))
 	}
 	addsToEdit := before.isInherited() || after.isInherited() || v.After == nil
 	return sentenceIf(addsToEdit, "%s", words)
 }
 
-// quotaChanges returns the changes of quotas whose effect can be judged. A principal that is retired has no
+// quotaChanges returns the changes of quotas whose effect can be judged. An absent principal has no
 // clients to limit.
 func quotaChanges(c *cluster, p *plans.Plan) []plans.ValueChange {
 	return lists.Filter(p.Values, func(change plans.ValueChange) bool {
-		return change.Kind() == state.Quotas && change.Cause == "" && c.live.Values[change.Block].IsKnown()
+		isOfAbsentPrincipal := change.Cause != ""
+		return change.Kind() == state.Quotas && !isOfAbsentPrincipal && c.live.Values[change.Block].IsKnown()
 	})
 }
 
@@ -158,7 +166,7 @@ func throttlingQuotas(c *cluster, p *plans.Plan) (found []Finding) {
 	return found
 }
 
-// throttledBy describes the principals whose limit a changed quota lowers to less than their traffic.
+// throttledBy describes the principals that a changed quota throttles: their limit falls, and ends below their traffic.
 func throttledBy(c *cluster, changed state.Entity, key string) (principals []string) {
 	for use, traffic := range c.clientTraffic() {
 		name, isUser := strings.CutPrefix(use.principal, "User:")
@@ -168,7 +176,8 @@ func throttledBy(c *cluster, changed state.Entity, key string) (principals []str
 		clients := state.Entity{Block: changed.Block, Name: state.QuotaEntity{state.QuotaPrincipal: &name}.String()}
 		before, after := bindingOf(c.live, clients, key), bindingOf(c.snapshot, clients, key)
 		isCause := after.quota == changed || before.quota == changed
-		if isCause && after.limit() < min(before.limit(), float64(traffic.peak())) {
+		lowersLimit := isCause && after.limit() < before.limit()
+		if lowersLimit && after.limit() < float64(traffic.peak()) {
 			principals = append(principals, fmt.Sprintf("%q uses up to %s/s (%s)", use.principal, phrase.Bytes(traffic.peak()),
 				phrase.Fold(traffic.topics, 3, strconv.Quote)))
 		}

@@ -11,15 +11,16 @@ import (
 	"ballast/state"
 )
 
-// This file names a lower min ISR as the way to end refused writes without waiting for a copy.
+// If partitions refuse writes, a lower min ISR can end that without waiting for a copy. This file gives that advice.
 
-// slowRepairSeconds is the duration of a repair from which a plan names that way.
+// A plan gives the advice if its copies take at least slowRepairSeconds to restore writes.
 const slowRepairSeconds = 60
 
 // slowRepair advises a lower min ISR if the plan's copies take long to restore writes.
 func slowRepair(p *placedPlan) []Finding {
 	e := p.plan.Estimate
-	if e.Unwritable == 0 || (e.WritableSeconds < slowRepairSeconds && e.UnknownSizes == 0) {
+	isSurelyQuick := e.WritableSeconds < slowRepairSeconds && e.UnknownSizes == 0
+	if e.Unwritable == 0 || isSurelyQuick {
 		return nil
 	}
 	minISRs := map[string]int{}
@@ -67,8 +68,8 @@ func lowerMinISRAdvice(d *config.Desired, s *state.Snapshot, minISRs map[string]
 		strings.Join(edits, ", and "), disks)
 }
 
-// writableMinISR returns the highest min ISR with which all partitions of a topic that have a leader accept writes. It
-// returns 0 if none of them refuses writes because of a replica that is out of sync.
+// writableMinISR returns the highest min ISR that lets a topic accept writes again. That is the smallest ISR among the
+// partitions that have a leader, but refuse writes because a replica is out of sync. It returns 0 if there are none.
 func writableMinISR(s *state.Snapshot, t *state.Topic, minISR int) (value int) {
 	for i := range t.Partitions {
 		p := &t.Partitions[i]

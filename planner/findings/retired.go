@@ -30,7 +30,7 @@ func remainsOfAbsentPrincipals(c *cluster) (found []Finding) {
 			found = append(found, f)
 		}
 		if countGrants(c.snapshot, absent.Name) == countGrants(c.live, absent.Name) {
-			continue
+			continue // This plan removes none of the principal's access.
 		}
 		f.Code = "password_stays"
 		f.Summary = fmt.Sprintf("The password or certificate of principal %q stays, if it has one", absent.Name)
@@ -62,31 +62,31 @@ func countGrants(s *state.Snapshot, principal string) int {
 // others. The resources outside of all teams count as one more team. The principal blocks of all folders add up,
 // so emptying one of them does not retire the principal.
 func accessElsewhere(c *cluster) (found []Finding) {
-	// lost ends up with each pair of a principal and a team for which no access is left.
-	lost := map[config.Grantee]bool{}
-	// onlyLoses ends up with the principals that lose some access, and get none.
-	onlyLoses := map[string]bool{}
+	revokedFrom := map[config.Grantee]bool{} // A grantee is a pair of a principal and a team.
+	losesAccess, gainsAccess := map[string]bool{}, map[string]bool{}
 	for _, acl := range state.ACLsWithout(c.live.ACLs(), c.snapshot.ACLs()) {
 		if !acl.Deny && c.config.AbsentPrincipal(acl.Principal) == nil {
-			lost[c.config.GranteeOf(acl)] = true
-			onlyLoses[acl.Principal] = true
+			revokedFrom[c.config.GranteeOf(acl)] = true
+			losesAccess[acl.Principal] = true
 		}
 	}
 	for _, acl := range state.ACLsWithout(c.snapshot.ACLs(), c.live.ACLs()) {
-		// A principal that also gets new access is not being retired.
 		if !acl.Deny {
-			delete(onlyLoses, acl.Principal)
+			gainsAccess[acl.Principal] = true
 		}
 	}
 	kept := map[string][]state.ACL{}
+	keepsAccessInTeam := map[config.Grantee]bool{}
 	for _, acl := range c.snapshot.ACLs() {
-		if !acl.Deny && onlyLoses[acl.Principal] {
-			delete(lost, c.config.GranteeOf(acl))
+		seemsRetired := losesAccess[acl.Principal] && !gainsAccess[acl.Principal]
+		if !acl.Deny && seemsRetired {
+			keepsAccessInTeam[c.config.GranteeOf(acl)] = true
 			kept[acl.Principal] = append(kept[acl.Principal], acl)
 		}
 	}
-	for _, g := range slices.SortedFunc(maps.Keys(lost), config.Grantee.Compare) {
-		if len(kept[g.Principal]) == 0 || slices.Contains(c.snapshot.Access.VitalPrincipals(), g.Principal) {
+	for _, g := range slices.SortedFunc(maps.Keys(revokedFrom), config.Grantee.Compare) {
+		keepsOnlyElsewhere := len(kept[g.Principal]) > 0 && !keepsAccessInTeam[g]
+		if !keepsOnlyElsewhere || slices.Contains(c.snapshot.Access.VitalPrincipals(), g.Principal) {
 			continue
 		}
 		f := Finding{Code: "principal_keeps_access", Address: plans.AccessAddress(g), subject: g.Address()}

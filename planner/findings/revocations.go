@@ -93,8 +93,8 @@ func transactionalPrincipals(acls []state.ACL) []string {
 // resources. It returns that principal if it loses the right, and "" otherwise.
 //
 // A principal fits the client better if its ACLs name a resource than if they use the wildcard. Later resources
-// weigh more than earlier ones. If an equally good candidate keeps the right, the client may use that one, and the
-// result is "".
+// weigh more than earlier ones: for a topic and a group, naming the group counts more. If another principal fits
+// equally well and keeps the right, the client may be using that principal, so the result is "".
 func lockedOutPrincipal(before, after *state.Authorizer, op state.Operation, resources ...state.Resource) string {
 	fit := map[string]int{}
 	for i, r := range resources {

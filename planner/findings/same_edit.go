@@ -26,7 +26,8 @@ func Warnings(found []Finding, ignored config.IgnoredWarnings) []diag.Diagnostic
 	}
 	var groups [][]Finding
 	byEdit := map[edit]int{}
-	// The risk of a failure comes last. If it rises for only one topic, it joins the warning about that topic.
+	// Only the risks of failures have newlyAffected, so this order puts them last. A risk that rises for only one topic
+	// can then join the warning about that topic's redundancy.
 	risksLast := func(a, b Finding) int { return cmp.Compare(len(a.newlyAffected), len(b.newlyAffected)) }
 	found = slices.SortedStableFunc(slices.Values(found), risksLast)
 	for _, f := range found {
@@ -60,9 +61,9 @@ func joinFindings(found []Finding) diag.Diagnostic {
 		warning.Detail = strings.TrimSpace(warning.Detail + "\n" + joinSentences(news...))
 		said = append(said, news...)
 		// Leave out the advice to turn off a joined finding, since the warning would remain.
-		warning.Remedies = slices.Concat(warning.Remedies, lists.Filter(f.Remedies, func(r diag.Remedy) bool {
-			return r.Declare != howToTurnOff(f.Code)[0].Declare
-		}))
+		turnOff := howToTurnOff(f.Code)[0]
+		useful := lists.Filter(f.Remedies, func(r diag.Remedy) bool { return r.Declare != turnOff.Declare })
+		warning.Remedies = slices.Concat(warning.Remedies, useful)
 	}
 	return warning
 }

@@ -18,7 +18,8 @@ import (
 // This file has the remedy for undeclared topics that are in too few racks or sites. A repair leaves them like that if
 // a rack has no live broker. No plan and no drift report shows it afterwards, because such topics have no rack rule.
 
-// adviseSpread adds the declaration that spreads all undeclared topics at risk to the first finding that it helps.
+// adviseSpread suggests one defaults block that spreads all undeclared topics at risk. It adds this remedy to the first
+// finding that has such a topic.
 func adviseSpread(d *config.Desired, found []Finding) {
 	var first *Finding
 	var topics []string
@@ -63,13 +64,14 @@ func (r *failureRisk) canSpread(p *state.Partition, sizes []int) bool {
 	}
 	counts := make([]int, len(sizes))
 	for _, id := range p.Replicas {
-		if n := r.numberOf.Get(id); n > 0 {
-			counts[n-1]++
+		if domain, exists := r.domainOf(id); exists {
+			counts[domain]++
 		}
 	}
 	most := slices.Max(counts)
 	for domain, count := range counts {
-		if count < sizes[domain] && count+2 <= most {
+		hasSpareBroker := count < sizes[domain]
+		if hasSpareBroker && most-count >= 2 {
 			return true
 		}
 	}
@@ -80,7 +82,8 @@ func (r *failureRisk) canSpread(p *state.Partition, sizes []int) bool {
 // replicas.
 func lacksRackRule(d *config.Desired, topic string) bool {
 	isUndeclaredJournal := topic == d.Journal.Topic && d.Topic(topic) == nil
-	if (d.Mentions(topic) && !isUndeclaredJournal) || wildcard.MatchAny(d.Unmanaged.Exclude, topic) {
+	isDeclared := d.Mentions(topic) && !isUndeclaredJournal // Mentions is always true for the journal's topic.
+	if isDeclared || wildcard.MatchAny(d.Unmanaged.Exclude, topic) {
 		return false
 	}
 	rules, _ := d.UndeclaredRules(topic)

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"ballast/internal/lists"
 	"ballast/internal/phrase"
 	"ballast/planner/plans"
 	"ballast/state"
@@ -36,20 +37,23 @@ func copiesWithoutLocalRecord(t *topicChange) {
 	if t.before == nil || !t.before.Tiered() {
 		return
 	}
-	var brokers []state.BrokerID
-	which := t.countPartitions(func(a *plans.Assignment) bool {
-		waiting := slices.DeleteFunc(state.Without(a.After, a.Before), func(id state.BrokerID) bool {
-			return !t.before.CannotStartCopy(&t.before.Partitions[a.Partition], t.cluster.live.Broker(id))
+	stuckReceivers := func(a *plans.Assignment) []state.BrokerID {
+		return lists.Filter(state.Without(a.After, a.Before), func(id state.BrokerID) bool {
+			return t.before.CannotStartCopy(&t.before.Partitions[a.Partition], t.cluster.live.Broker(id))
 		})
-		brokers = state.Union(brokers, waiting...)
-		return len(waiting) > 0
-	})
-	if which != "" {
-		problem := "has " + which + " whose move will not end, because all records are in tiered storage"
-		why := fmt.Sprintf("With %s, a new replica waits for a local record. That affects %s.",
-			state.SkipTieredConfig, phrase.Brokers(brokers))
-		t.warn("copy_needs_local_record", "", problem, why, state.StartCopyAdvice(brokers[0]))
 	}
+	stuck := t.existingWhere(func(a *plans.Assignment) bool { return len(stuckReceivers(a)) > 0 })
+	if len(stuck) == 0 {
+		return
+	}
+	var brokers []state.BrokerID
+	for _, a := range stuck {
+		brokers = state.Union(brokers, stuckReceivers(a)...)
+	}
+	problem := "has " + t.countWords(stuck) + " whose move will not end, because all records are in tiered storage"
+	why := fmt.Sprintf("With %s, a new replica waits for a local record. That affects %s.",
+		state.SkipTieredConfig, phrase.Brokers(brokers))
+	t.warn("copy_needs_local_record", "", problem, why, state.StartCopyAdvice(brokers[0]))
 }
 
 // conflictingConfigs names the topics whose own configs conflict with a default that they inherit. Kafka accepts

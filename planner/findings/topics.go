@@ -19,7 +19,9 @@ import (
 func weakTopics(c *cluster) (found []Finding) {
 	for i := range c.snapshot.Topics {
 		t := &c.snapshot.Topics[i]
-		if c.config.Topic(t.Name) == nil && (c.config.Expects(t) || t.Name == c.config.Journal.Topic) {
+		isUndeclared := c.config.Topic(t.Name) == nil
+		isJournal := t.Name == c.config.Journal.Topic
+		if isUndeclared && (isJournal || c.config.Expects(t)) {
 			continue
 		}
 		factor := t.ReplicationFactor()
@@ -62,7 +64,7 @@ func fewReplicas(c *cluster, t *state.Topic, factor int) *Finding {
 	}
 	f := c.aboutTopic("few_replicas", t.Name, "replication_factor", problem, effect)
 	f.Remedies = howToTurnOff(f.Code)
-	f.figure = figure{value: int64(-factor), words: strconv.Itoa(factor)}
+	f.figure = figure{value: int64(-factor), words: strconv.Itoa(factor)} // The sign makes fewer replicas count as worse.
 	f.edit = redundancy
 	return f
 }
@@ -87,7 +89,7 @@ func noSpareReplica(c *cluster, t *state.Topic, factor int) *Finding {
 	f := c.aboutTopic("rf_below_min_isr", t.Name, attribute,
 		fmt.Sprintf("has %s, but min.insync.replicas is %d", phrase.Count(factor, "replica"), minISR), "")
 	switch capped := c.snapshot.MinISRCapped; {
-	case capped == nil:
+	case capped == nil: // It is unknown whether the brokers cap the min ISR at the number of replicas.
 		f.Detail = "Before Kafka 3.7, producers with acks=all fail. In 3.7 and later, they fail if one broker is down."
 	case *capped:
 		f.Detail = ifOneIsDown

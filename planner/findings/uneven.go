@@ -39,7 +39,7 @@ func unevenLoad(c *cluster) []Finding {
 // unevenLeaders names the broker that is furthest above its share of preferred leaders, if the gap is large. A leader
 // preference makes leaders uneven on purpose.
 func unevenLeaders(c *cluster, brokers []state.Broker) []string {
-	const maxFactor, minExcess = 1.5, 10
+	const minFactor, minExcess = 1.5, 10
 	brokers = lists.Filter(brokers, func(b state.Broker) bool { return !c.config.DeclaredBroker(b.ID).NoLeaders })
 	if len(brokers) == 0 || c.hasLeaderPreference() {
 		return nil
@@ -55,7 +55,8 @@ func unevenLeaders(c *cluster, brokers []state.Broker) []string {
 	load := func(b state.Broker) float64 { return leaders(b) / weight(b) }
 	busiest := slices.MaxFunc(brokers, func(a, b state.Broker) int { return cmp.Compare(load(a), load(b)) })
 	share := all * weight(busiest) / weights
-	if leaders(busiest) < max(maxFactor*share, share+minExcess) {
+	isFarAboveShare := leaders(busiest) >= minFactor*share && leaders(busiest) >= share+minExcess
+	if !isFarAboveShare {
 		return nil
 	}
 	return []string{fmt.Sprintf("broker %d leads %.0f of %.0f partitions", busiest.ID, leaders(busiest), all)}

@@ -87,9 +87,9 @@ func sumOf(a, b state.Rate) state.Rate {
 // mayBeWritten reports whether a topic has traffic or writers, or has records while its traffic is unknown. An
 // approximate rate of 0 can come from one quiet second, so it counts as unknown.
 func (u Users) mayBeWritten(t *state.Topic) bool {
-	hasRecords := t.Size() != state.KnownSize(0) || t.HasRemoteData()
+	mayHaveRecords := t.Size() != state.KnownSize(0) || t.HasRemoteData()
 	isRateUnknown := !u.Writes.Known || u.Writes.Approximate
-	return u.Writes.BytesPerSecond > 0 || len(u.Writers) > 0 || (isRateUnknown && hasRecords)
+	return u.Writes.BytesPerSecond > 0 || len(u.Writers) > 0 || (isRateUnknown && mayHaveRecords)
 }
 
 // describeClients returns a sentence for each sign that a topic is used, or "" if there is no such sign.
@@ -127,7 +127,8 @@ func groupSentence(groups []Group) string {
 		if g.NoOffsets {
 			position = "no offsets"
 		}
-		return fmt.Sprintf("%q (%s%s%s)", g.Name, sentenceIf(g.Share, "share group, "),
-			sentenceIf(g.Members > 0, "%s, ", phrase.Count(g.Members, "member")), position)
+		kind := sentenceIf(g.Share, "share group, ")
+		members := sentenceIf(g.Members > 0, "%s, ", phrase.Count(g.Members, "member"))
+		return fmt.Sprintf("%q (%s%s%s)", g.Name, kind, members, position)
 	}))
 }

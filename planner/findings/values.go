@@ -38,16 +38,16 @@ func ineffectiveQuotas(c *cluster) (found []Finding) {
 				fmt.Sprintf("Its user's name begins with \"User:\". Did you mean %q?", "User:"+meant)))
 		}
 		for _, key := range slices.Sorted(maps.Keys(quotas[e])) {
-			first := overridingQuotas(e)
-			i := slices.IndexFunc(first, func(other state.Entity) bool { return quotas[other][key] != "" })
+			overriding := overridingQuotas(e)
+			i := slices.IndexFunc(overriding, func(other state.Entity) bool { return quotas[other][key] != "" })
 			if i < 0 {
 				continue
 			}
 			f := c.aboutValue("quota_hidden", e, key, fmt.Sprintf("%s of %s has no effect", key, e.Words()),
 				fmt.Sprintf("Kafka takes the first quota that matches a client, and %s comes first. "+
-					"Remove one of the two, or give this one both a principal and a client_id.", first[i].Words()))
+					"Remove one of the two, or give this one both a principal and a client_id.", overriding[i].Words()))
 			// If only the quota that comes first is declared, point to its block.
-			if hider := c.config.ValueBlock(first[i]); hider != nil && c.config.ValueBlock(e) == nil {
+			if hider := c.config.ValueBlock(overriding[i]); hider != nil && c.config.ValueBlock(e) == nil {
 				f.Address, f.Source = plans.EntityAddress(hider.Entity), hider.At(key)
 			}
 			found = append(found, f)
@@ -61,18 +61,19 @@ func overridingQuotas(e state.Entity) []state.Entity {
 	q := state.ParseQuotaEntity(e.Name)
 	user, hasUser := q[state.QuotaPrincipal]
 	client, hasClient := q[state.QuotaClientID]
-	var before []state.QuotaEntity
+	// In these entities, nil stands for the default user or the default client id.
+	var preferred []state.QuotaEntity
 	switch {
 	case hasUser && !hasClient:
-		before = []state.QuotaEntity{{state.QuotaPrincipal: user, state.QuotaClientID: nil}}
+		preferred = []state.QuotaEntity{{state.QuotaPrincipal: user, state.QuotaClientID: nil}}
 	case hasClient && !hasUser:
-		before = []state.QuotaEntity{
+		preferred = []state.QuotaEntity{
 			{state.QuotaPrincipal: nil, state.QuotaClientID: client},
 			{state.QuotaPrincipal: nil, state.QuotaClientID: nil},
 			{state.QuotaPrincipal: nil},
 		}
 	}
-	return lists.Map(before, func(other state.QuotaEntity) state.Entity {
+	return lists.Map(preferred, func(other state.QuotaEntity) state.Entity {
 		return state.Entity{Block: e.Block, Name: other.String()}
 	})
 }
