@@ -92,7 +92,8 @@ func (c *change) unitID(head *declarations, live *state.Snapshot) unitID {
 // revoked ACL implies.
 func (u *unit) add(c *change, head *declarations, live *state.Snapshot) {
 	u.changes = append(u.changes, c)
-	if len(c.Closed) > 0 && len(c.partitions) > 0 {
+	isFactorPartlyDone := len(c.Closed) > 0 && len(c.partitions) > 0
+	if isFactorPartlyDone {
 		for _, p := range c.partitions {
 			u.keys = append(u.keys, plans.TopicKey(topicOf(c.Key), c.Field, strconv.Itoa(int(p))))
 		}
@@ -103,7 +104,7 @@ func (u *unit) add(c *change, head *declarations, live *state.Snapshot) {
 		return
 	}
 	u.address = plans.AccessAddress(head.GranteeOf(c.acl()))
-	if c.target.isDeclared() {
+	if !c.revokes() {
 		return
 	}
 	for _, acl := range c.implied(live.Access) {
@@ -125,15 +126,18 @@ func scopeOf(units []*unit) plans.Scope {
 }
 
 // desiredFor returns the configuration to plan from. It is the head's configuration, plus three facts that
-// only the changes show: which drains were stopped, which blocks of plain values were removed, and how much
-// of max_copy is left for balancing.
+// only the changes show: which drains and demotions were ended, which blocks of plain values were removed, and how
+// much of max_copy is left for balancing.
 func desiredFor(changes []*change, head *config.Desired) *config.Desired {
 	d := *head
 	d.Values = withRemovedBlocks(d.Values, changes)
 	for _, c := range changes {
-		if c.Key == plans.BalanceKey && d.Balance != nil && d.Balance.MaxCopy != nil {
-			d.Balance = new(*d.Balance)
-			d.Balance.MaxCopy = new(max(0, *d.Balance.MaxCopy-c.Copied))
+		hasMaxCopy := d.Balance != nil && d.Balance.MaxCopy != nil
+		if c.Key == plans.BalanceKey && hasMaxCopy {
+			balance := *d.Balance
+			bytesLeft := max(0, *balance.MaxCopy-c.Copied)
+			balance.MaxCopy = &bytesLeft
+			d.Balance = &balance
 		}
 		if c.stopsDrain() || c.endsDemotion() {
 			id, _ := c.Address.Broker()
@@ -169,15 +173,14 @@ type admission struct {
 	admitted []*unit
 	refused  []*unit
 	failures map[string]int // failures counts the failed plans per team.
-	// byKafka has the reasons of the errors with the code RefusedByKafka.
-	byKafka []string
+	// kafkaRefusals has the reasons that Kafka has given for refusing a change, in any of the plans so far.
+	kafkaRefusals []string
 }
 
 // admitAll returns a plan with as many units as possible, and marks the changes of the other units as
 // waiting. The returned plan has errors only if a plan without any units has them too.
 func (a *admission) admitAll(units []*unit) *plans.Plan {
-	all := a.makePlan(a.desired, scopeOf(units))
-	errs := a.errorsOf(all)
+	all, errs := a.tryPlan(units)
 	if len(errs) == 0 || len(units) == 0 {
 		return all
 	}
@@ -187,8 +190,8 @@ func (a *admission) admitAll(units []*unit) *plans.Plan {
 	}
 	a.failures = map[string]int{}
 	a.split(units, errs)
-	// Try a refused unit again if another unit of its address was admitted, because it may have needed
-	// that one. For example, a higher min ISR can need more replicas.
+	// A refused unit may depend on a unit of the same address that was admitted later, so try it again. For example, a
+	// higher min ISR can need a higher replication factor.
 	progressed := map[plans.Address]bool{}
 	for _, u := range a.admitted {
 		progressed[u.address] = true
@@ -201,7 +204,7 @@ func (a *admission) admitAll(units []*unit) *plans.Plan {
 		}
 		for _, c := range u.changes {
 			c.wait(u.reason)
-			c.Refused = slices.Contains(a.byKafka, u.reason)
+			c.Refused = slices.Contains(a.kafkaRefusals, u.reason)
 		}
 	}
 	return a.plan
@@ -224,8 +227,8 @@ func (a *admission) admit(candidates []*unit) {
 
 // admitTogether adds all candidates to the plan. If that gives errors, it adds none.
 func (a *admission) admitTogether(candidates []*unit) (errs map[plans.Address]string, failed bool) {
-	p := a.makePlan(a.desired, scopeOf(slices.Concat(a.admitted, candidates)))
-	if errs := a.errorsOf(p); len(errs) > 0 {
+	p, errs := a.tryPlan(slices.Concat(a.admitted, candidates))
+	if len(errs) > 0 {
 		return errs, true
 	}
 	a.plan = p
@@ -254,41 +257,49 @@ func (a *admission) hasTriesLeft(u *unit) bool { return a.failures[u.team] < max
 // into smaller groups, and calls admit for each group. It refuses the candidates if they cannot be divided
 // any further.
 func (a *admission) split(candidates []*unit, errs map[plans.Address]string) {
-	// For each address with an error, the list first gets one unit, and the list further gets the remaining units.
-	var unaffected, first, further []*unit
+	unaffected, firstSuspects, otherSuspects := divideByErrors(candidates, errs)
+	teams := teamsOf(candidates)
+	teamsToBlame := teamsOf(firstSuspects)
+	if len(teams) == 1 {
+		teamsToBlame = teams
+	}
+	for _, team := range teamsToBlame {
+		a.failures[team]++
+	}
+	eachHasOwnError := len(firstSuspects) == len(candidates)
+	namesNoCandidate := len(firstSuspects) == 0 // An example is the error of a policy about the whole plan.
+	switch {
+	case len(candidates) == 1, eachHasOwnError:
+		a.refuse(candidates, errs)
+	case namesNoCandidate && len(teams) > 1:
+		a.admitByTeam(candidates)
+	case namesNoCandidate:
+		half := len(candidates) / 2
+		a.admit(candidates[:half])
+		a.admit(candidates[half:])
+	default:
+		a.admit(unaffected)
+		a.admit(firstSuspects)
+		a.admit(otherSuspects)
+	}
+}
+
+// divideByErrors separates the suspects, which are the units whose address has an error, from the unaffected units.
+// firstSuspects gets only one unit per address. So in a plan of these units, an error shows which unit causes it.
+func divideByErrors(units []*unit, errs map[plans.Address]string) (unaffected, firstSuspects, otherSuspects []*unit) {
 	seen := map[plans.Address]bool{}
-	for _, u := range candidates {
+	for _, u := range units {
 		switch {
 		case errs[u.address] == "":
 			unaffected = append(unaffected, u)
 		case seen[u.address]:
-			further = append(further, u)
+			otherSuspects = append(otherSuspects, u)
 		default:
-			first = append(first, u)
+			firstSuspects = append(firstSuspects, u)
 		}
 		seen[u.address] = true
 	}
-	teams, failing := teamsOf(candidates), teamsOf(first)
-	if len(teams) == 1 {
-		failing = teams
-	}
-	for _, team := range failing {
-		a.failures[team]++
-	}
-	switch {
-	case len(candidates) == 1, len(first) == len(candidates):
-		a.refuse(candidates, errs)
-	// The error names no candidate, as with a policy about the whole plan.
-	case len(failing) == 0:
-		a.admitByTeam(candidates)
-	case len(first) == 0: // The error names no candidate, and they all belong to one team.
-		a.admit(unaffected[:len(unaffected)/2])
-		a.admit(unaffected[len(unaffected)/2:])
-	default:
-		a.admit(unaffected)
-		a.admit(first)
-		a.admit(further)
-	}
+	return unaffected, firstSuspects, otherSuspects
 }
 
 // teamsOf returns the distinct teams of the given units, in the order in which they first appear.
@@ -312,6 +323,17 @@ func (a *admission) refuse(units []*unit, errs map[plans.Address]string) {
 	a.refused = append(a.refused, units...)
 }
 
+// tryPlan plans the given units, and returns the plan with its errors. It adds Kafka's refusals to a.kafkaRefusals.
+func (a *admission) tryPlan(units []*unit) (*plans.Plan, map[plans.Address]string) {
+	p := a.makePlan(a.desired, scopeOf(units))
+	for _, d := range p.Diagnostics {
+		if d.Code == plans.RefusedByKafka || d.Code == plans.ValueRefused {
+			a.kafkaRefusals = append(a.kafkaRefusals, reasonOf(d))
+		}
+	}
+	return p, a.errorsOf(p)
+}
+
 // errorsOf returns the reasons why a plan cannot be applied, one per address. Deleting records without
 // allow_data_loss is one such reason. An error of the whole plan has the empty address.
 func (a *admission) errorsOf(p *plans.Plan) map[plans.Address]string {
@@ -324,12 +346,9 @@ func (a *admission) errorsOf(p *plans.Plan) map[plans.Address]string {
 	for _, c := range plans.ValueChangesWithoutConsent(p) {
 		errs[plans.EntityAddress(c.Entity)] = "it deletes records, and its block does not have " + c.NeededConsent().Line()
 	}
-	for _, d := range slices.Backward(p.Diagnostics) {
+	for _, d := range slices.Backward(p.Diagnostics) { // Going backward lets the first error of an address win.
 		if d.Severity == diag.SeverityError {
 			errs[plans.Address(d.Address)] = reasonOf(d)
-		}
-		if d.Code == plans.RefusedByKafka || d.Code == plans.ValueRefused {
-			a.byKafka = append(a.byKafka, reasonOf(d))
 		}
 	}
 	return errs
@@ -348,8 +367,8 @@ func (a *admission) whyLossIsRefused(c *plans.Change) string {
 	t, block := a.live.Topic(c.Topic), a.desired.Topic(c.Topic)
 	if name := c.RetentionLeftDifferent(block, t); name != "" {
 		declared := plans.SetOrAbsent(plans.ValueIn(block.Config, name))
-		words := plans.ConfigKey(c.Topic, name).ShowApart(plans.Override(t, name), declared)
-		return fmt.Sprintf("it deletes records, and %s is %s, not as declared", name, words[0])
+		liveText := plans.ConfigKey(c.Topic, name).ShowApart(plans.Override(t, name), declared)[0]
+		return fmt.Sprintf("it deletes records, and %s is %s, not as declared", name, liveText)
 	}
 	return ""
 }

@@ -15,7 +15,7 @@ import (
 
 // refuseHarmfulAdoptions marks the changes of new blocks as conflicts if they could harm clients or undo a manual fix.
 func refuseHarmfulAdoptions(changes []*change, head *declarations, live *state.Snapshot) {
-	// A block is also new if a later merge has edited it before any job tried to create its topic.
+	// A topic block counts as new until a job has sent the request to create the topic, even if later merges edit it.
 	awaitsCreation := map[plans.Address]bool{}
 	for _, c := range changes {
 		if c.Field == plans.FieldExists {
@@ -50,15 +50,15 @@ func (c *change) refuseAdoption(conflict string) {
 
 // harmedSetting describes the live setting that a new topic block must not change. It returns "" for a harmless change.
 func (c *change) harmedSetting(t *state.Topic, block *config.Topic) string {
+	isConfig := c.Field == plans.FieldConfig
 	switch {
 	case c.Field == plans.FieldPartitions:
 		return "has " + phrase.Count(len(t.Partitions), "partition")
 	case c.Field == plans.FieldReplicationFactor, c.Field == plans.FieldReplicas:
-		return describeFactors(t, c.shrinkingPartitions(t, block))
-	case c.Field != plans.FieldConfig:
-	case !c.before.isDeclared() && plans.Override(t, c.Item) != plans.Absent:
+		return describeFactors(t, c.shrinkingPartitions(t, block)) // This is "" if no partition shrinks.
+	case isConfig && !c.before.isDeclared() && plans.Override(t, c.Item) != plans.Absent:
 		return "the config is " + c.showLive(plans.Override(t, c.Item))
-	case c.Item == state.MinISRConfig:
+	case isConfig && c.Item == state.MinISRConfig:
 		declared, _ := strconv.Atoi(block.Config[c.Item]) // A reset counts as the lowest value.
 		if minISR, isKnown := t.MinISR(); isKnown && declared < minISR {
 			return fmt.Sprint("its min ISR is ", minISR)
@@ -82,7 +82,8 @@ func (c *change) shrinkingPartitions(t *state.Topic, block *config.Topic) (shrin
 		if pin := block.Replicas.Pin[p.ID]; pin != nil {
 			declared = len(pin)
 		}
-		if declared > 0 && declared < len(p.Target()) {
+		hasDeclaredCount := declared > 0 // Placement rules need not fix the number of replicas.
+		if hasDeclaredCount && declared < len(p.Target()) {
 			shrinking = append(shrinking, p.ID)
 		}
 	}

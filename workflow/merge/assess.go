@@ -53,7 +53,7 @@ func (m *Merge) Assess(options planner.Options) (open []Open, err error) {
 		recorded[k.Key] = k
 	}
 	for _, c := range changes {
-		isPartOfCreation := c.isDue() && shownKey(c.Key, m.Live) != c.Key
+		isPartOfCreation := c.isDue() && isSettingOfMissingTopic(c.Key, m.Live)
 		if c.verdict == done || isPartOfCreation {
 			continue
 		}
@@ -86,14 +86,14 @@ func reasonToWaitForJob(last journal.OpenChange) string {
 }
 
 // needOnlyBrokers returns the keys of the waiting changes that could be written if all brokers were back. The
-// function plan judges changes against such a cluster.
+// function plan must judge changes against such a cluster. It overwrites their verdicts, so it gets clones.
 func needOnlyBrokers(changes []*change, plan func([]*change) *plans.Plan) map[plans.Key]bool {
 	waiting := lists.Filter(changes, func(c *change) bool { return c.verdict == waits && c.conflict == "" })
-	copies := lists.Map(waiting, func(c *change) *change { return new(*c) })
-	if len(copies) == 0 || plan(copies).Errored {
+	clones := lists.Map(waiting, func(c *change) *change { return new(*c) })
+	if len(clones) == 0 || plan(clones).Errored {
 		return nil
 	}
-	written := lists.Filter(copies, func(c *change) bool { return c.verdict == writes })
+	written := lists.Filter(clones, func(c *change) bool { return c.verdict == writes })
 	return lists.Set(lists.Map(written, func(c *change) plans.Key { return c.Key }))
 }
 
@@ -102,7 +102,8 @@ func needOnlyBrokers(changes []*change, plan func([]*change) *plans.Plan) map[pl
 func recovered(live *state.Snapshot, d *config.Desired) *state.Snapshot {
 	s := *live
 	s.Brokers = lists.Map(s.Brokers, func(b state.Broker) state.Broker {
-		b.Alive = b.Alive || (!b.Unregistered && !d.DeclaredBroker(b.ID).Dead)
+		isExpectedBack := !b.Unregistered && !d.DeclaredBroker(b.ID).Dead
+		b.Alive = b.Alive || isExpectedBack
 		return b
 	})
 	alive := s.LiveBrokers()
@@ -124,10 +125,11 @@ func recovered(live *state.Snapshot, d *config.Desired) *state.Snapshot {
 // AsRecorded returns the open changes as the last job has left them. It is for callers that cannot read git.
 func AsRecorded(c journal.Cursor, live *state.Snapshot) []Open {
 	shown := lists.Filter(c.Open, func(k journal.OpenChange) bool {
-		isPartOfCreation := k.IsPending() && shownKey(k.Key, live) != k.Key
+		isPartOfCreation := k.IsPending() && isSettingOfMissingTopic(k.Key, live)
 		return !isPartOfCreation
 	})
 	return lists.Map(shown, func(k journal.OpenChange) Open {
-		return Open{OpenChange: k, IsBlocked: !k.Started || k.Partial || k.Refused}
+		wasInLastPlan := k.Started && !k.Partial
+		return Open{OpenChange: k, IsBlocked: !wasInLastPlan || k.Refused}
 	})
 }

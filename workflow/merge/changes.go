@@ -127,12 +127,12 @@ func (m *Merge) newChanges(base, head *declarations) []*change {
 	return lists.Map(diff(base, head, m.Live), func(key plans.Key) *change {
 		c := newChange(journal.OpenChange{Key: key, Opened: m.Now.UTC()}, base, head)
 		c.isFromThisRun = true
-		switch {
-		case !key.CanConflict():
-		case c.before.isDeclared():
-			c.Expected = []plans.OwnValue{c.before.own}
-		case key.Field == plans.FieldACL:
-			c.Expected = []plans.OwnValue{plans.Absent}
+		if key.CanConflict() {
+			if c.before.isDeclared() {
+				c.Expected = []plans.OwnValue{c.before.own}
+			} else if key.Field == plans.FieldACL {
+				c.Expected = []plans.OwnValue{plans.Absent}
+			}
 		}
 		if t := m.Live.Topic(topicOf(key)); t != nil && c.deletesTopic() {
 			c.TopicID = t.ID
@@ -152,11 +152,11 @@ func HasChanges(base Versions, head *Version, live *state.Snapshot) bool {
 // applied, so c takes over the values that it expected.
 func (c *change) continueFrom(earlier journal.OpenChange) {
 	c.Opened = earlier.Opened
-	// The copies of the earlier change belong to c only if c keeps its target.
-	c.Copying = earlier.Copying && c.before.own == c.target.own
-	// Some partitions already have the earlier target, which is the old value of c. So c expects that
-	// value as well.
+	// The copies of the earlier change belong to c only if both changes have the same target.
+	earlierTarget := c.before.own
+	c.Copying = earlier.Copying && earlierTarget == c.target.own
 	if len(earlier.Closed) > 0 {
+		// A change of the replication factor is partly done. If that was 2 -> 3, and c is 3 -> 4, c expects 2 or 3.
 		c.Expected = slices.Concat(earlier.Expected, c.Expected)
 	} else {
 		c.Expected = earlier.Expected

@@ -59,26 +59,28 @@ func Done(c journal.Cursor) journal.Cursor {
 // open changes from before the run. A change that somebody has reverted becomes a conflict, so no job repeats it.
 // One that could not be verified stays pending, and the next job compares it with the cluster again.
 func Reopen(c journal.Cursor, planned []journal.OpenChange, remainder []plans.Unmet) journal.Cursor {
-	undone := lists.Filter(remainder, func(u plans.Unmet) bool { return u.State == plans.Conflict })
+	reverted := lists.Filter(remainder, func(u plans.Unmet) bool { return u.State == plans.Conflict })
 	unverified := lists.Filter(remainder, func(u plans.Unmet) bool { return u.State == plans.Unverified })
-	stillWaiting := lists.Filter(remainder, func(u plans.Unmet) bool { return u.State == plans.Waiting })
+	waiting := lists.Filter(remainder, func(u plans.Unmet) bool { return u.State == plans.Waiting })
 	for _, open := range planned {
 		if !open.Started || open.Key == plans.BalanceKey {
 			continue
 		}
-		reverted := slices.IndexFunc(undone, func(u plans.Unmet) bool { return asksFor(open.Key, u) })
-		unseen := slices.IndexFunc(unverified, func(u plans.Unmet) bool { return asksFor(open.Key, u) })
-		waiting := slices.IndexFunc(stillWaiting, func(u plans.Unmet) bool { return u.Key == open.Key })
+		isOwnEdit := func(u plans.Unmet) bool { return asksFor(open.Key, u) }
+		hasOwnKey := func(u plans.Unmet) bool { return u.Key == open.Key }
+		whyReverted, isReverted := firstReason(reverted, isOwnEdit)
+		whyUnverified, isUnverified := firstReason(unverified, isOwnEdit)
+		whyWaiting, isWaiting := firstReason(waiting, hasOwnKey)
 		switch {
-		case reverted >= 0 && open.Field == plans.FieldDead: // A replica on a dead broker or disk is never intended.
-			open = leftPending(open, undone[reverted].Reason)
-		case reverted >= 0:
-			open = hold(open, journal.CauseConflict, undone[reverted].Reason)
+		case isReverted && open.Field == plans.FieldDead: // A replica on a dead broker or disk is never intended.
+			open = leftPending(open, whyReverted)
+		case isReverted:
+			open = hold(open, journal.CauseConflict, whyReverted)
 			c.Stale = true
-		case unseen >= 0:
-			open = leftPending(open, unverified[unseen].Reason)
-		case waiting >= 0 && !open.Partial: // A draining broker has received new replicas.
-			open = leftPending(open, stillWaiting[waiting].Reason)
+		case isUnverified:
+			open = leftPending(open, whyUnverified)
+		case isWaiting && !open.Partial: // A draining broker has received new replicas.
+			open = leftPending(open, whyWaiting)
 		default:
 			continue
 		}
@@ -88,11 +90,21 @@ func Reopen(c journal.Cursor, planned []journal.OpenChange, remainder []plans.Un
 	return c
 }
 
+// firstReason returns the reason of the first unmet edit that matches, and reports whether there is such an edit.
+func firstReason(unmet []plans.Unmet, matches func(plans.Unmet) bool) (reason string, found bool) {
+	if i := slices.IndexFunc(unmet, matches); i >= 0 {
+		return unmet[i].Reason, true
+	}
+	return "", false
+}
+
 // asksFor reports whether the change of a key can have requested the unmet edit u.
 func asksFor(key plans.Key, u plans.Unmet) bool {
 	if key == u.Key {
 		return true
 	}
+	// Two kinds of change cause edits under other keys. An absent principal removes ACLs and quotas, and a change such
+	// as a drain moves partitions.
 	isPlacement := u.CanMove() || u.Address.IsBroker()
 	canCause := key.Field == plans.FieldAbsent || (key.CanMove() && isPlacement)
 	return canCause && slices.Contains(u.Causes, key.Address)
@@ -121,12 +133,12 @@ func Stopped(c journal.Cursor, reason string, failed ...apply.Left) journal.Curs
 }
 
 // Postponed returns the cursor to save after a run that has applied its plan except for the given parts, which
-// gates have postponed. isKnown is true if earlier jobs have reported all the changes that wait for these parts.
-func Postponed(c journal.Cursor, parts []apply.Left) (after journal.Cursor, isKnown bool) {
+// gates have postponed. isReported is true if earlier jobs have reported all the changes that wait for these parts.
+func Postponed(c journal.Cursor, parts []apply.Left) (after journal.Cursor, isReported bool) {
 	after = withoutOpen(c)
 	after.Plan = c.Plan // `apply -resume` can still finish the plan.
 	var others journal.Cursor
-	isKnown = true
+	hasUnreported := false
 	for _, open := range c.Open {
 		i := slices.IndexFunc(parts, func(part apply.Left) bool { return canWaitFor(open, part) })
 		waits := i >= 0 || len(open.Awaits) > 0
@@ -134,7 +146,9 @@ func Postponed(c journal.Cursor, parts []apply.Left) (after journal.Cursor, isKn
 			others.Open = append(others.Open, open)
 			continue
 		}
-		isKnown = isKnown && open.Postponed
+		if !open.Postponed {
+			hasUnreported = true
+		}
 		open.Postponed = true
 		open.Reason = "its run has postponed it"
 		if i >= 0 {
@@ -142,9 +156,9 @@ func Postponed(c journal.Cursor, parts []apply.Left) (after journal.Cursor, isKn
 		}
 		after.Open = append(after.Open, open)
 	}
-	isKnown = isKnown && len(after.Open) > 0
+	isReported = len(after.Open) > 0 && !hasUnreported
 	after.Open = append(after.Open, Done(others).Open...)
-	return after, isKnown
+	return after, isReported
 }
 
 // canWaitFor reports whether a part of a plan can belong to a change. The change of a broker or of the balance
@@ -167,7 +181,8 @@ func Cancelled(c journal.Cursor) (after journal.Cursor, cancelled []plans.Key) {
 		} else if open.Started || open.Copying {
 			open = leftPending(open, cmp.Or(open.Reason, "its run was cancelled"))
 		}
-		if open.IsPending() || open.Key != plans.BalanceKey {
+		isHeldBalance := open.Key == plans.BalanceKey && !open.IsPending()
+		if !isHeldBalance {
 			after.Open = append(after.Open, open)
 		}
 	}

@@ -146,6 +146,11 @@ func shownKey(key plans.Key, live *state.Snapshot) plans.Key {
 	return key
 }
 
+// isSettingOfMissingTopic is like isOfMissingTopic, but false for the key of the topic's existence.
+func isSettingOfMissingTopic(key plans.Key, live *state.Snapshot) bool {
+	return shownKey(key, live) != key
+}
+
 // isOfMissingTopic reports whether a key belongs to a topic that the snapshot does not have.
 func isOfMissingTopic(key plans.Key, live *state.Snapshot) bool {
 	topic := topicOf(key)

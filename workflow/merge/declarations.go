@@ -69,8 +69,8 @@ func declare(versions Versions) *declarations {
 }
 
 // source returns the version that a key's declaration is taken from, or nil if that part has errors in every
-// version. The argument other is the key's value on the opposite side of the diff. If d does not declare an
-// ACL, that value shows which block the ACL belongs to.
+// version. The argument other is the key's value on the opposite side of the diff. It matters only for an ACL that d
+// does not declare: other then names the principal block in which to look for errors.
 func (d *declarations) source(key plans.Key, other value) *Version {
 	v, isDeclared := d.values[key]
 	if !isDeclared {
@@ -296,7 +296,8 @@ func diff(base, head *declarations, live *state.Snapshot) []plans.Key {
 			for key := range side {
 				// valuesDiffer is a cheap first test. The function differs is exact: it also treats a config
 				// that is missing from a block as declared absent.
-				if valuesDiffer(key, before[key], after[key]) && differs(key, base, head) && !head.leavesAlone(key, base) {
+				isDifferent := valuesDiffer(key, before[key], after[key]) && differs(key, base, head)
+				if isDifferent && !head.leavesAlone(key, base) {
 					changed[key] = true
 				}
 			}
@@ -325,7 +326,8 @@ func hasSameBlock(name string, a, b *declarations) bool {
 // declares it. That applies to the DENY rules of an absent principal.
 func (d *declarations) leavesAlone(key plans.Key, base *declarations) bool {
 	acl := base.value(key).acl
-	return !d.value(key).isDeclared() && acl != nil && acl.Deny && d.isOfAbsentPrincipal(key)
+	isDeny := acl != nil && acl.Deny
+	return isDeny && !d.value(key).isDeclared() && d.isOfAbsentPrincipal(key)
 }
 
 // topicOf returns the topic that a key belongs to, or "" if it is not a topic's key.

@@ -2,7 +2,6 @@ package merge
 
 import (
 	"cmp"
-	"slices"
 
 	"ballast/apply/journal"
 	"ballast/internal/lists"
@@ -26,12 +25,14 @@ func hold(k journal.OpenChange, cause journal.Cause, reason string) journal.Open
 func (c *change) holdConflict() {
 	if c.IsPending() {
 		c.OpenChange = hold(c.OpenChange, journal.CauseConflict, c.conflict)
+		// No later job could confirm a change without an old version, and a value without a block is no longer managed.
 		c.isReportedOnce = c.oldVersion == nil || c.isRemovedWithBlock()
 	}
 }
 
 func splitPending(changes []*change) (pending, held []*change) {
-	return lists.Filter(changes, (*change).IsPending), slices.DeleteFunc(slices.Clone(changes), (*change).IsPending)
+	isHeld := func(c *change) bool { return !c.IsPending() }
+	return lists.Filter(changes, (*change).IsPending), lists.Filter(changes, isHeld)
 }
 
 // recheck sets the verdict of each held change to done or conflicts. A change stays open if its declaration
@@ -45,16 +46,16 @@ func (m *Merge) recheck(held, pending []*change, head *declarations) {
 	covered := coveredKeys(pending)
 	var rules []*change
 	for _, c := range held {
-		fresh := *c
-		fresh.judge(head, m.Live)
-		c.verdict = conflicts
+		rejudged := *c
+		rejudged.judge(head, m.Live)
+		c.verdict = conflicts // The change stays open, unless a case below or recheckRules closes it.
 		switch {
 		case head.source(c.Key, c.before) == nil: // Its declaration cannot be read, so it stays open.
 		case c.Field == plans.FieldAbsent:
 			if !keepsAccess(c.Key, head, covered, m.Live) {
 				c.verdict = done
 			}
-		case fresh.verdict == done:
+		case rejudged.verdict == done:
 			c.verdict = done
 		case c.isRemovedWithBlock(): // The value is no longer managed.
 			c.verdict = done
@@ -63,7 +64,7 @@ func (m *Merge) recheck(held, pending []*change, head *declarations) {
 		case !c.CanConflict():
 			rules = append(rules, c)
 		case c.Cause == journal.CauseConflict:
-			c.Reason = cmp.Or(fresh.conflict, c.Reason)
+			c.Reason = cmp.Or(rejudged.conflict, c.Reason)
 		}
 	}
 	m.recheckRules(rules, head)
@@ -80,7 +81,9 @@ func (m *Merge) recheckRules(rules []*change, head *declarations) {
 	w, hasError := workOf(p), addressesWithErrors(p)
 	for _, c := range rules {
 		needsWork := w.byAddress[c.Address] || w.unfinished[c.Key] != ""
-		if !needsWork && !hasError[c.Address] && !hasError[""] {
+		const wholePlan plans.Address = ""
+		isUncertain := hasError[c.Address] || hasError[wholePlan]
+		if !needsWork && !isUncertain {
 			c.verdict = done
 		}
 	}

@@ -43,12 +43,14 @@ func judge(changes []*change, head *declarations, live *state.Snapshot) {
 		}
 	}
 	for _, c := range changes {
-		switch {
-		case c.Field == plans.FieldExists: // The first loop has judged it.
-		case created[c.Address] && c.target.isDeclared() && c.Field != plans.FieldConsent:
+		if c.Field == plans.FieldExists {
+			continue // The first loop has judged it.
+		}
+		hasValueToWrite := c.target.isDeclared() && c.Field != plans.FieldConsent
+		if created[c.Address] && hasValueToWrite {
 			c.verdict = writes
 			c.expectIfNew(plans.Absent)
-		default:
+		} else {
 			c.judge(head, live)
 		}
 	}
@@ -66,9 +68,11 @@ func (c *change) judge(head *declarations, live *state.Snapshot) {
 		c.judgeAbsentPrincipal(live)
 	case c.stopsDrain(), c.endsDemotion():
 		c.verdict = writes
-	// A value that is no longer declared stays as it is in the cluster. Consent has nothing to write.
-	case !c.target.isDeclared(), c.Field == plans.FieldConsent:
-	case topicOf(c.Key) == "":
+	case !c.target.isDeclared(): // Any other value that is no longer declared stays as it is in the cluster.
+		c.verdict = done
+	case c.Field == plans.FieldConsent: // Consent has nothing to write.
+		c.verdict = done
+	case topicOf(c.Key) == "": // Keys of brokers, the balance and the throttle have no live value to compare with.
 		c.verdict = writes
 	default:
 		c.judgeTopic(head, live)
@@ -77,27 +81,32 @@ func (c *change) judge(head *declarations, live *state.Snapshot) {
 
 // stopsDrain reports whether the change removes drain = true from a broker.
 func (c *change) stopsDrain() bool {
-	return c.Field == plans.FieldDrain && c.Item == "" && c.before.own == on && !c.target.isDeclared()
+	isBrokerDrain := c.Field == plans.FieldDrain && c.Item == "" // The drain of a log dir has its path in Item.
+	return isBrokerDrain && c.before.own == on && !c.target.isDeclared()
 }
 
 // endsDemotion reports whether the change removes leaders = false from a broker.
 func (c *change) endsDemotion() bool {
-	return c.Field == plans.FieldLeaders && c.Address.IsBroker() && c.before.own == off && !c.target.isDeclared()
+	isBrokerLeaders := c.Field == plans.FieldLeaders && c.Address.IsBroker()
+	return isBrokerLeaders && c.before.own == off && !c.target.isDeclared()
 }
 
 func (c *change) judgeTopic(head *declarations, live *state.Snapshot) {
 	name := topicOf(c.Key)
 	t, now := live.Topic(name), c.Read(live)
+	hasSingleLiveValue := now.Value != ""
+	setsValue := c.CanConflict() && c.target.own != plans.Absent
 	switch {
 	case now.IsUnknown():
 		c.wait(now.WhyUnknown)
 	case c.deletesOtherTopic(t):
 		c.refuse("the topic was deleted and created again since the merge")
-	case now.Value != "":
+	case hasSingleLiveValue:
 		c.compare(now.Value, c.target.own)
-	case t == nil && c.CanConflict() && c.target.own != plans.Absent:
+	case t == nil && setsValue:
 		c.refuse("the topic does not exist")
 	case t == nil: // Without the topic, there is nothing to remove or to place.
+		c.verdict = done
 	case c.Field == plans.FieldReplicationFactor && live.NotOffered.Replicas:
 		c.wait("the cluster does not show the replication factor")
 	case c.Field == plans.FieldReplicationFactor:
@@ -124,12 +133,14 @@ func (c *change) deletesOtherTopic(t *state.Topic) bool {
 func (c *change) compare(live, target plans.OwnValue) {
 	c.expectIfNew(live)
 	switch {
-	case c.Same(live, target): // The change is done.
+	case c.Same(live, target):
+		c.verdict = done
 	case !c.IsPending(): // A held change is never written.
 		c.refuse(c.DescribeDifference(live, target))
 	case !c.expects(live):
 		words := c.ShowApart(append([]plans.OwnValue{live}, c.Expected...)...)
-		c.refuseUnexpected("it is "+words[0], words[1:])
+		found, expected := words[0], words[1:]
+		c.refuseUnexpected("it is "+found, expected)
 	case len(c.expiredRequests) > 0:
 		c.markPossiblyReverted("it is " + c.showLive(live))
 	default:
@@ -167,40 +178,45 @@ func (c *change) judgeFactor(t *state.Topic, block *config.Topic) {
 	}
 	c.expectIfNew(factors...)
 	closed := slices.Sorted(slices.Values(c.Closed))
-	var differing, conflicting, possiblyReverted []int32
+	var differing, unexpected, possiblyReverted []int32
 	c.Closed = nil
 	for i, factor := range factors {
 		p := &t.Partitions[i]
 		_, wasClosed := slices.BinarySearch(closed, p.ID)
-		isPinned := block != nil && block.Replicas.Pin[p.ID] != nil // A pin decides the number of replicas by itself.
+		isPinned := block != nil && block.Replicas.Pin[p.ID] != nil
 		hasTarget := factor == c.target.own
-		isDone := isPinned || (hasTarget && (wasClosed || !p.InFlight()))
-		isHeldBack := !hasTarget && !c.IsPending()
+		isOpen := false
 		switch {
-		case isDone:
-		case wasClosed, isHeldBack:
+		case isPinned: // A pin decides the number of replicas by itself.
+		case hasTarget: // The partition is done, unless its move to the target is still in progress.
+			isOpen = p.InFlight() && !wasClosed
+		case wasClosed, !c.IsPending(): // No run writes a closed partition, or a held change.
 			differing = append(differing, p.ID)
-		case !hasTarget && !c.expects(factor):
-			conflicting = append(conflicting, p.ID)
-		case !hasTarget && c.hasExpired(journal.MoveRequest(plans.Reassign, t.Name, p.ID)):
+		case !c.expects(factor):
+			unexpected = append(unexpected, p.ID)
+		case c.hasExpired(journal.MoveRequest(plans.Reassign, t.Name, p.ID)):
 			possiblyReverted = append(possiblyReverted, p.ID)
 		default:
-			c.partitions = append(c.partitions, p.ID)
-			continue
+			isOpen = true
 		}
-		c.Closed = append(c.Closed, p.ID)
+		if isOpen {
+			c.partitions = append(c.partitions, p.ID)
+		} else {
+			c.Closed = append(c.Closed, p.ID)
+		}
 	}
+	// A change has only one conflict, so each of these replaces the one before.
 	if len(differing) > 0 {
 		c.refuse(describeFactors(t, differing) + ", declared " + c.Show(c.target.own))
 	}
 	if len(possiblyReverted) > 0 {
 		c.markPossiblyReverted(describeFactors(t, possiblyReverted))
 	}
-	if len(conflicting) > 0 {
-		c.refuseUnexpected(describeFactors(t, slices.Concat(conflicting, possiblyReverted)), c.ShowApart(c.Expected...))
+	if len(unexpected) > 0 {
+		c.refuseUnexpected(describeFactors(t, slices.Concat(unexpected, possiblyReverted)), c.ShowApart(c.Expected...))
 	}
 	if len(c.partitions) > 0 {
-		c.verdict = writes
+		c.verdict = writes // The open partitions are written even if others conflict.
 	}
 }
 
@@ -227,12 +243,22 @@ func (c *change) judgeACL(head *declarations, live *state.Snapshot) {
 		c.wait(now.WhyUnknown)
 	case c.target.isDeclared():
 		c.compare(now.Value, plans.Present)
-	case now.Value == plans.Absent && c.expects(plans.Present) && len(c.implied(live.Access)) > 0:
-		c.verdict = writes // The ACL is gone, but the ACLs that it implied still have to be revoked.
-	case !head.implies(c.acl()):
-		c.compare(now.Value, plans.Absent)
 	default:
-		c.isImplied = now.Value == plans.Present
+		c.judgeRevocation(now.Value, head, live)
+	}
+}
+
+// judgeRevocation judges the change of an ACL that is no longer declared. now is plans.Present or plans.Absent.
+func (c *change) judgeRevocation(now plans.OwnValue, head *declarations, live *state.Snapshot) {
+	isAlreadyRevoked := now == plans.Absent && c.expects(plans.Present)
+	switch {
+	case isAlreadyRevoked && len(c.implied(live.Access)) > 0: // The ACLs that it implied must still be revoked.
+		c.verdict = writes
+	case head.implies(c.acl()): // Another declared ACL gives the same right, so this one can stay.
+		c.verdict = done
+		c.isImplied = now == plans.Present
+	default:
+		c.compare(now, plans.Absent)
 	}
 }
 

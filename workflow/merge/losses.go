@@ -16,7 +16,8 @@ import (
 // setsLimit reports whether the change sets a topic config or a broker default that can delete records.
 func (c *change) setsLimit() bool {
 	if isKnownValue(c.Key) {
-		return plans.CanDeleteRecords(entityOf(c.Key).Kind().Key(c.Item).Topic)
+		topicConfig := entityOf(c.Key).Kind().Key(c.Item).Topic // For log.retention.ms, this is retention.ms.
+		return plans.CanDeleteRecords(topicConfig)
 	}
 	return c.Field == plans.FieldConfig && plans.CanDeleteRecords(c.Item)
 }
@@ -64,15 +65,18 @@ func refuseUnexpectedLosses(changes []*change, base, head *declarations, live *s
 		transition := plans.NewConfigTransition(t, lists.Map(limits, (*change).configChange), inheritance)
 		for _, c := range limits {
 			loss, override := transition.Loss(c.Item).String(), plans.Override(t, c.Item)
-			inherits := override == plans.Absent || c.target.own == plans.Absent
+			if loss == "" {
+				continue
+			}
+			isReset := c.target.own == plans.Absent
+			dependsOnDefault := override == plans.Absent || isReset
 			adoptsOtherValue := isNewBlock[c.Address] && !c.Same(override, c.before.own)
 			switch {
-			case loss == "": // The change deletes no records.
 			case !c.before.isDeclared(), adoptsOtherValue:
 				c.refuseLoss("the topic already exists, and the config is "+c.showLive(override), loss)
-			case inherits && isDefaultUnexpected(c.Item, base, head, live):
+			case dependsOnDefault && isDefaultUnexpected(c.Item, base, head, live):
 				c.refuseLoss("its default is not as broker_defaults declares", loss)
-			case c.target.own == plans.Absent && isDefaultUndeclared(c.Item, head, inheritance):
+			case isReset && isDefaultUndeclared(c.Item, head, inheritance):
 				c.refuseLoss("the cluster has a default that broker_defaults does not declare", loss)
 			}
 		}
@@ -83,7 +87,9 @@ func refuseUnexpectedLosses(changes []*change, base, head *declarations, live *s
 // that the cluster has no default.
 func refuseUnexpectedDefaults(limits []*change, live *state.Snapshot) {
 	for i, edit := range inheritedEdits(limits, live) {
-		if c := limits[i]; len(edit.Losses) > 0 && !c.before.isDeclared() && edit.Before != nil {
+		c := limits[i]
+		overwritesUndeclared := edit.Before != nil && !c.before.isDeclared()
+		if overwritesUndeclared && len(edit.Losses) > 0 {
 			c.refuseLoss("it is "+c.showLive(plans.SetTo(*edit.Before))+", which no commit declares", edit.LossWords())
 		}
 	}
@@ -116,7 +122,9 @@ func defaultKey(name string) plans.Key {
 // default may have changed since the review, so a reset could delete more records than the review showed.
 func isDefaultUndeclared(name string, head *declarations, inheritance *state.Inheritance) bool {
 	inherited, _ := inheritance.Inherited(name)
-	return inherited.Source == state.SourceCluster && !head.Cluster.Hosted && !head.value(defaultKey(name)).isDeclared()
+	// On a hosted cluster, the service sets the defaults.
+	isSetByOperator := inherited.Source == state.SourceCluster && !head.Cluster.Hosted
+	return isSetByOperator && !head.value(defaultKey(name)).isDeclared()
 }
 
 const inheritorHasErrors = "it deletes records of a topic whose declaration, or the folder of its team, has errors"

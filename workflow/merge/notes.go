@@ -137,13 +137,14 @@ func (n *Notes) AddDrift(p, drift *plans.Plan, all bool) {
 	for e := range drift.Edits() {
 		note := Note{Key: e.Key, Label: Drift, Reason: e.DescribeDifference(e.Own())}
 		isSurplus := e.ACL != nil && e.After == plans.Absent
+		isPartOfCreation := e.Change != nil && e.Change.Action == plans.Create && e.Field != plans.FieldExists
 		isWanted := all || (isSurplus && p.Scope.Has(e.Address))
 		switch {
 		case p.Scope.Covers(&e), !isWanted:
 			continue
 		case isSurplus:
 			note.Reason = "no merge has declared it, so only a plain apply revokes it"
-		case e.Change != nil && e.Change.Action == plans.Create && e.Field != plans.FieldExists:
+		case isPartOfCreation:
 			continue
 		case e.Assignment != nil || e.LogDirMove != nil:
 			note.Item, note.Reason = "", "some are not placed as declared"
@@ -179,7 +180,8 @@ func (n Notes) Unmet(p *plans.Plan) []plans.Unmet {
 	isPartial := lists.Set(lists.Map(p.Unmet, func(u plans.Unmet) plans.Key { return u.Key }))
 	for _, note := range n.Own() {
 		u := plans.Unmet{Key: note.Key, State: plans.Blocked, Reason: phrase.JoinLines(note.Reason)}
-		if note.Label == Pending && isPartial[note.Key] && !isBlocked[note.Key] {
+		needsOnlyTime := isPartial[note.Key] && !isBlocked[note.Key]
+		if note.Label == Pending && needsOnlyTime {
 			u.State = plans.Waiting
 		}
 		unmet = append(unmet, u)

@@ -48,7 +48,7 @@ func (pr *PullRequest) Review(makePlan Planner) *plans.Plan {
 	refuseHarmfulAdoptions(changes, r.head, live)
 	for _, c := range changes {
 		r.planAnyway(c)
-		if pr.Live == nil {
+		if pr.Live == nil { // Without a snapshot, no conflict can be predicted.
 			c.conflict = ""
 		}
 	}
@@ -129,10 +129,11 @@ func (r *reviewer) planAnyway(c *change) {
 
 // listKeys fills Review.Keys with the changes that a reviewer should see, the most dangerous first.
 func (r *reviewer) listKeys(changes []*change) {
-	// This set has the topics whose block is added or removed.
-	whole := map[plans.Address]bool{}
+	addsOrRemovesBlock := map[plans.Address]bool{}
 	for _, c := range changes {
-		whole[c.Address] = whole[c.Address] || c.Field == plans.FieldExists
+		if c.Field == plans.FieldExists {
+			addsOrRemovesBlock[c.Address] = true
+		}
 	}
 	var keys []plans.KeyChange
 	r.losses = map[plans.Address][]string{}
@@ -141,12 +142,12 @@ func (r *reviewer) listKeys(changes []*change) {
 		k.Before, k.After = c.declaredWords()
 		k.Deny = c.Field == plans.FieldACL && c.acl().Deny
 		loses := k.Loss != ""
-		if r.isListed(c, whole[c.Address], loses) {
+		if r.isListed(c, addsOrRemovesBlock[c.Address], loses) {
 			keys = append(keys, k)
 		}
 		if loses {
-			// isListed and lossByNewConsent read this list for keys such as allow_data_loss. It is complete by
-			// then, because the keys of configs are sorted first.
+			// The order matters: isListed and lossOf read r.losses when they get to a block's allow_data_loss. The
+			// block's configs sort before that key, so their losses are already recorded.
 			r.losses[c.Address] = append(r.losses[c.Address], c.Item)
 		}
 	}
@@ -154,26 +155,30 @@ func (r *reviewer) listKeys(changes []*change) {
 	r.plan.Review.Keys = keys
 }
 
-// isListed reports whether a change needs its own line in the review. isWhole is true if the block of its
-// topic is added or removed. The argument loses is true if the change deletes records.
-func (r *reviewer) isListed(c *change, isWhole, loses bool) bool {
+// isListed reports whether a change needs its own line in the review. addsOrRemovesBlock is true if the pull request
+// adds or removes the whole block of the change's topic. The argument loses is true if the change deletes records.
+func (r *reviewer) isListed(c *change, addsOrRemovesBlock, loses bool) bool {
 	switch {
 	case c.Field == plans.FieldConsent:
-		// Consent needs no line if that of its block, or of the config that it allows, already shows the change.
-		isImplicit := isWhole || (c.Item == allowDataLoss && len(r.losses[c.Address]) > 0)
-		isOnlySignOfLoss := loses && (c.oldVersion == nil || c.Item == allowDataLoss)
-		return !isImplicit || isOnlySignOfLoss
+		// Consent usually comes with a change that has a line already: a new block, or a config that deletes records.
+		comesWithLosingConfig := c.Item == allowDataLoss && len(r.losses[c.Address]) > 0
+		comesWithOtherLine := addsOrRemovesBlock || comesWithLosingConfig
+		// It still needs a line if no other line shows its loss. allow_data_loss can release pending changes, which have
+		// no line. And a block without an old version may have no line either.
+		isOnlySignOfLoss := loses && (c.Item == allowDataLoss || c.oldVersion == nil)
+		return !comesWithOtherLine || isOnlySignOfLoss
 	case c.isUnexpectedLoss, c.isHarmfulAdoption:
 		return true
-	case c.Field == plans.FieldACL && !c.target.isDeclared() && r.head.implies(c.acl()):
+	case c.revokes() && r.head.implies(c.acl()):
 		return false // Another ACL gives the same right, so the merge revokes nothing.
 	case c.oldVersion == nil && !c.isDue():
 		return false // The old value is unknown, and the snapshot needs no change.
 	case r.followsUnmanagedBlock(c):
 		return false
-	case isWhole && c.Field != plans.FieldExists:
+	case addsOrRemovesBlock && c.Field != plans.FieldExists:
+		// The block's line stands for its settings, except for those that change a topic which already exists.
 		isEmptyRule := c.target.own == "{}"
-		return c.verdict == writes && !r.isNew(c) && !isEmptyRule
+		return c.verdict == writes && !r.lacksTopic(c) && !isEmptyRule
 	}
 	return true
 }
@@ -184,11 +189,12 @@ func (r *reviewer) followsUnmanagedBlock(c *change) bool {
 	name := topicOf(c.Key)
 	isUndeclared := name != "" && r.base.Topic(name) == nil && r.head.Topic(name) == nil
 	isPlacement := c.Field == plans.FieldReplicas || c.Field == plans.FieldLeaders
-	return isUndeclared && isPlacement && c.before.isDeclared() != c.target.isDeclared()
+	isGainedOrLost := c.before.isDeclared() != c.target.isDeclared()
+	return isUndeclared && isPlacement && isGainedOrLost
 }
 
-// isNew reports whether the snapshot lacks the topic of a key.
-func (r *reviewer) isNew(c *change) bool { return r.live.Topic(topicOf(c.Key)) == nil }
+// lacksTopic reports whether the snapshot lacks the topic of a change.
+func (r *reviewer) lacksTopic(c *change) bool { return r.live.Topic(topicOf(c.Key)) == nil }
 
 // declaredWords words the old and the new declaration of a change. A side on which the key is not declared is "".
 func (c *change) declaredWords() (before, after string) {
@@ -252,7 +258,7 @@ func (r *reviewer) warnOfChanges(changes []*change) {
 		case c.Reason == inheritorHasErrors:
 			r.warn(name, "awaits_repair", "The merge cannot change "+c.Words()+" yet",
 				"It deletes records of a topic whose block or folder has errors. The change is pending until a merge fixes them.")
-		case c.Field == plans.FieldExists && !c.target.isDeclared() && !r.isNew(c):
+		case c.Field == plans.FieldExists && !c.target.isDeclared() && !r.lacksTopic(c):
 			r.warn(name, "no_longer_declared", fmt.Sprintf("Topic %q is no longer declared, but stays in the cluster", name),
 				"To delete it, declare it with an absent_topic block.")
 		}

@@ -28,7 +28,9 @@ func (r *reviewer) lossOf(c *change) string {
 	if c.isUnexpectedLoss { // The merge will refuse the change.
 		return ""
 	}
-	if !r.isAllowed(c) && r.recordsFixByHand(c) { // The cluster has the value already.
+	// Declaring a value that the cluster already has needs no consent. If the block gives consent anyway, the loss is
+	// shown, because somebody can restore the old value before the merge.
+	if !r.isAllowed(c) && r.declaresFixByHand(c) {
 		return ""
 	}
 	_, isPlainValue := c.Address.Entity()
@@ -54,7 +56,7 @@ func (r *reviewer) mayHaveRecords(c *change) bool {
 			return true
 		}
 	}
-	return c.before.isDeclared() || !r.isNew(c)
+	return c.before.isDeclared() || !r.lacksTopic(c)
 }
 
 // configLoss is lossOf for a topic's config. It takes the loss from the plan if the plan has one. Otherwise it
@@ -83,7 +85,8 @@ func (r *reviewer) configLoss(c *change) string {
 // lossByNewConsent describes the records that can be deleted because a change gives more consent, such as
 // allow_data_loss or a higher max_bytes. It returns "" if there are none. Such a change deletes nothing by
 // itself, but a pending change of an earlier merge can be waiting for this consent.
-// Somebody may instead have undone that change by hand. A review cannot tell, so its warning can be needless.
+//
+// A review cannot tell a pending change from one that was applied and then undone by hand. So it can warn needlessly.
 func (r *reviewer) lossByNewConsent(c *change) string {
 	lowersMaxBytes := c.target.own.Int() < c.before.own.Int() // No other consent is a number.
 	if !c.target.isDeclared() || lowersMaxBytes {
@@ -212,7 +215,7 @@ func (r *reviewer) writtenDefaults(entity state.Entity, withPending bool) plans.
 		if inBase := r.base.value(key).own.Text(); isEdited && inBase != nil {
 			edit.Before = inBase
 		}
-		if !key.Same(edit.Own()) {
+		if before, after := edit.Own(); !key.Same(before, after) {
 			written.Values = append(written.Values, plans.ValueEdit{StepConfig: edit})
 		}
 	}
@@ -237,14 +240,16 @@ func (r *reviewer) isAllowed(c *change) bool {
 	return r.head.consentAt(c.Address).Allows(c.Item, c.target.own.Text())
 }
 
-// recordsFixByHand reports whether a change only declares a value that somebody has already set by hand. The
-// old declaration must have been applied before the snapshot was taken. Otherwise the change could be a
-// revert to the older value that the snapshot still shows.
-func (r *reviewer) recordsFixByHand(c *change) bool {
+// declaresFixByHand reports whether a change only declares a value that somebody has already set by hand.
+//
+// That is certain only if the base's value was applied before the snapshot was taken. Suppose that the snapshot shows a
+// retention of 1 day, and a later merge has raised it to 7 days. A change back to 1 day matches the snapshot, but
+// deletes records.
+func (r *reviewer) declaresFixByHand(c *change) bool {
 	if !c.setsLimit() || c.verdict != done {
 		return false
 	}
-	if c.Field == plans.FieldConfig && r.isNew(c) {
+	if c.Field == plans.FieldConfig && r.lacksTopic(c) {
 		return false
 	}
 	applied := r.applied()
@@ -274,8 +279,8 @@ func (r *reviewer) checkConsent() {
 		if !given.Covers(needed) {
 			continue
 		}
-		alwaysAllowedAll := given.Any && r.base.consentAt(address).Any
-		if alwaysAllowedAll || lineInBase(address) == lineInHead(address) {
+		bothAllowAnyLoss := given.Any && r.base.consentAt(address).Any
+		if bothAllowAnyLoss || lineInBase(address) == lineInHead(address) {
 			r.warnOfReusedConsent(address, needed)
 		}
 	}

@@ -37,7 +37,9 @@ func (r *reviewer) releasedLosses(pr *PullRequest, changes []*change, makePlan P
 		name := topicOf(c.Key) // The name is "" for the broker defaults, which any topic can inherit.
 		isAffected := func(t state.Topic) bool { return name == "" || name == t.Name }
 		wasInTheWay := func(o obstacle) bool { return o.address == "" || o.address == c.Address }
-		return slices.ContainsFunc(newlyReadable, isAffected) || slices.ContainsFunc(removedObstacles, wasInTheWay)
+		repairsDeclaration := slices.ContainsFunc(newlyReadable, isAffected)
+		removesObstacle := slices.ContainsFunc(removedObstacles, wasInTheWay)
+		return repairsDeclaration || removesObstacle
 	})
 }
 

@@ -36,20 +36,19 @@ func (r *reviewer) checkPolicies() {
 
 // changedPolicyChecks returns the pairs of policies and topics whose result can change without a write to the cluster.
 func (r *reviewer) changedPolicyChecks() (checks []planner.PolicyCheck) {
-	isChanged := lists.Set(lists.Map(r.plan.Review.Blocks, func(b config.BlockChange) string { return b.Block }))
-	hasKey := lists.Set(lists.Map(r.plan.Review.Keys, func(k plans.KeyChange) string { return topicOf(k.Key) }))
+	isBlockChanged := lists.Set(lists.Map(r.plan.Review.Blocks, func(b config.BlockChange) string { return b.Block }))
+	hasChangedKey := lists.Set(lists.Map(r.plan.Review.Keys, func(k plans.KeyChange) string { return topicOf(k.Key) }))
 	for i := range r.head.Topics {
 		t := &r.head.Topics[i]
 		old := r.base.Topic(t.Name)
 		changesTeam := r.base.TeamOf(t.Name) != r.head.TeamOf(t.Name)
-		isRedeclared := hasKey[t.Name] || old == nil || old.Keyed != t.Keyed || changesTeam
-		// The plan itself checks a new topic.
-		isRedeclared = isRedeclared && r.live.Topic(t.Name) != nil
+		isRedeclared := hasChangedKey[t.Name] || old == nil || old.Keyed != t.Keyed || changesTeam
+		exists := r.live.Topic(t.Name) != nil // The plan itself checks a new topic.
 		for _, policy := range r.head.Policies {
 			if policy.OfPlan || !policy.Applies(t.Name) {
 				continue
 			}
-			if isRedeclared || isChanged["policy "+strconv.Quote(policy.Name)] {
+			if (exists && isRedeclared) || isBlockChanged["policy "+strconv.Quote(policy.Name)] {
 				checks = append(checks, planner.PolicyCheck{Policy: policy.Name, Topic: t.Name})
 			}
 		}

@@ -38,8 +38,9 @@ func (pr *PullRequest) CatchUp(makePlan Planner) *state.Snapshot {
 // ReviewAfterJob is like Review, for the cluster that CatchUp has returned. The planner afterJob plans from
 // that cluster, and beforeJob from Live.
 //
-// The job for the earlier merges may not have run yet, and the pull request may correct them first. So an error becomes
-// a warning if it would not occur when one job applies those merges together with the pull request.
+// CatchUp assumes that a job has applied the earlier merges, but that job may not have run yet. One job would then
+// apply them together with the pull request. An error that would not occur in that case becomes a warning. For example,
+// a pull request can take back an increase of partitions, as long as no job has applied the increase.
 func (pr *PullRequest) ReviewAfterJob(assumed *state.Snapshot, afterJob, beforeJob Planner) *plans.Plan {
 	after := *pr
 	after.Live = assumed
@@ -47,7 +48,7 @@ func (pr *PullRequest) ReviewAfterJob(assumed *state.Snapshot, afterJob, beforeJ
 	if !p.Errored {
 		return p
 	}
-	uncertain := pr.assumedErrors(p, beforeJob)
+	uncertain := pr.uncertainErrors(p, beforeJob)
 	if len(uncertain) == 0 {
 		return p
 	}
@@ -67,9 +68,9 @@ func (pr *PullRequest) ReviewAfterJob(assumed *state.Snapshot, afterJob, beforeJ
 	return p
 }
 
-// assumedErrors returns the errors of a review that disappear if the head is compared with the last applied
+// uncertainErrors returns the errors of a review that disappear if the head is compared with the last applied
 // commit. A change that deletes records still needs consent, unless it only restores the last applied value.
-func (pr *PullRequest) assumedErrors(p *plans.Plan, beforeJob Planner) []diag.Diagnostic {
+func (pr *PullRequest) uncertainErrors(p *plans.Plan, beforeJob Planner) []diag.Diagnostic {
 	applied := pr.appliedDeclarations()
 	if applied == nil {
 		return nil

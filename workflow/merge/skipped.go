@@ -15,10 +15,12 @@ import (
 	"ballast/state"
 )
 
-// A job compares the head with the last applied commit, and skips the commits between them. So it misses a declaration
-// that one skipped commit adds and a later commit removes, although reviews have shown both changes. This file reports
-// such keys if the cluster differs from what those reviews showed. It never applies them, because a skipped commit can
-// be an unreviewed draft. For the same reason, only removals of access stay open.
+// A job compares the head with the last applied commit, and skips the commits between them. Suppose that one skipped
+// commit declares an ACL which the cluster already has, and the next commit removes that ACL. The second review has
+// shown a revocation, but the job sees no difference, so the ACL stays.
+//
+// This file reports such keys. It never applies them, because a skipped commit can be an unreviewed draft. A missed
+// removal of access stays open in the journal. All other keys are reported only once.
 
 // maxSkipped limits how many skipped commits are evaluated, since a pull request can have any number of them.
 // A job that leaves commits unread reports them and exits with 3. Later jobs do not report them again.
@@ -54,7 +56,10 @@ func ReadSkipped(
 		return Skipped{}, nil
 	}
 	s := Skipped{steps: map[plans.Key][]step{}, last: declare(base), unread: len(commits)}
-	for _, c := range commits[max(0, len(commits)-maxSkipped):] {
+	if len(commits) > maxSkipped {
+		commits = commits[len(commits)-maxSkipped:] // Keep the newest.
+	}
+	for _, c := range commits {
 		v, err := read.usable(c.Commit, c.Dir, config.Part{Team: func(*config.Team) bool { return canContinue() }})
 		if err != nil {
 			return Skipped{}, err
@@ -96,14 +101,14 @@ func (s *Skipped) changes(others []*change, head *declarations, live *state.Snap
 	for _, key := range slices.SortedFunc(maps.Keys(s.steps), plans.Key.Compare) {
 		// If the key's block has errors in the head, the merge that corrects them will apply this step.
 		awaitsRepair := differs(key, s.last, head) && len(s.steps[key]) == 1
-		isSettingOfMissingTopic := shownKey(key, live) != key
-		if covered[key] || awaitsRepair || isSettingOfMissingTopic {
+		if covered[key] || awaitsRepair || isSettingOfMissingTopic(key, live) {
 			continue
 		}
 		if note := cmp.Or(s.missedUndo(key, head, live), s.withdrawn(key, covered, live)); note.Reason != "" {
 			last := s.lastStep(key)
 			last.record.Opened = now.UTC()
-			removesGrant := note.Own && last.before.acl != nil && !last.before.acl.Deny
+			wasAllowACL := last.before.acl != nil && !last.before.acl.Deny
+			removesGrant := note.Own && wasAllowACL
 			skipped = append(skipped, skippedChange(last.record, note, removesGrant))
 		}
 	}
@@ -118,11 +123,12 @@ func (s *Skipped) lastStep(key plans.Key) step {
 
 // skippedChange returns a change that is reported with a note, and never written.
 func skippedChange(k journal.OpenChange, note Note, removesGrant bool) *change {
+	removesAccess := removesGrant || k.Field == plans.FieldAbsent
 	return &change{
 		OpenChange:     hold(k, journal.CauseSkipped, note.Reason),
 		verdict:        conflicts,
 		isFromThisRun:  note.Own,
-		isReportedOnce: !removesGrant && k.Field != plans.FieldAbsent,
+		isReportedOnce: !removesAccess,
 	}
 }
 
@@ -141,10 +147,14 @@ func (s *Skipped) unreadNotes() Notes {
 func (s *Skipped) missedUndo(key plans.Key, head *declarations, live *state.Snapshot) Note {
 	last := s.lastStep(key)
 	c := last.judged(key, s.last, live)
-	if !c.isDue() || differs(key, s.last, head) || head.isCoveredByAbsentPrincipal(key) {
+	if !c.isDue() || head.isCoveredByAbsentPrincipal(key) {
 		return Note{}
 	}
-	// The change expects exactly the live value. A live value that no skipped commit declares is ordinary drift.
+	if differs(key, s.last, head) { // They can differ only if the key's block has errors in the head.
+		return Note{}
+	}
+	// Judging has set c.Expected to the live value, so c.expects compares with the cluster. A live value that no
+	// skipped commit declares is ordinary drift.
 	startsFromLiveValue := func(st step) bool {
 		hasOldValue := st.before.isDeclared() || key.Field == plans.FieldACL
 		return hasOldValue && c.expects(cmp.Or(st.before.own, plans.Absent))
@@ -170,11 +180,11 @@ const mergeAgain = "If it is still needed, merge it again"
 // absent_principal block that was cleaned up too early. Otherwise it returns the zero Note.
 func (s *Skipped) withdrawn(key plans.Key, covered map[plans.Key]bool, live *state.Snapshot) Note {
 	steps := s.steps[key]
-	isDeclared := s.last.value(key).isDeclared()
+	isStillDeclared := s.last.value(key).isDeclared()
 	for _, st := range slices.Backward(steps) {
 		isDeletion := key.Field == plans.FieldExists && st.after.own == plans.Absent
-		isRevived := isDeletion && s.last.value(key).own != plans.Absent
-		isWithdrawn := st.after.isDeclared() && (!isDeclared || isRevived)
+		isDeletionUndone := isDeletion && s.last.value(key).own != plans.Absent
+		isWithdrawn := st.after.isDeclared() && (!isStillDeclared || isDeletionUndone)
 		if !isWithdrawn {
 			continue
 		}
@@ -188,7 +198,7 @@ func (s *Skipped) withdrawn(key plans.Key, covered map[plans.Key]bool, live *sta
 		}
 		reason := fmt.Sprintf("commit %.12s %s, and was undone before a job applied it", st.commit, declares)
 		// Only a missed removal fails the job, and only if the head does not declare the key again.
-		return Note{Key: key, Own: isRemoval && !isDeclared, Reason: reason + ". " + mergeAgain}
+		return Note{Key: key, Own: isRemoval && !isStillDeclared, Reason: reason + ". " + mergeAgain}
 	}
 	return Note{}
 }
@@ -222,15 +232,19 @@ func keepsAccess(key plans.Key, head *declarations, covered map[plans.Key]bool, 
 		return true
 	}
 	for _, e := range live.Entities(state.Quotas) {
+		if e.Principal() != g.Principal || head.ValueBlock(e) != nil {
+			continue
+		}
 		values, _ := live.ValuesOf(e)
 		for name := range values {
-			if e.Principal() == g.Principal && head.ValueBlock(e) == nil && !covered[plans.ValueKey(e, name)] {
+			if !covered[plans.ValueKey(e, name)] {
 				return true
 			}
 		}
 	}
 	return slices.ContainsFunc(live.ACLs(), func(acl state.ACL) bool {
-		return acl.Principal == g.Principal && !acl.Deny && !covered[plans.ACLKey(acl)] && !head.implies(acl)
+		allowsPrincipal := acl.Principal == g.Principal && !acl.Deny
+		return allowsPrincipal && !covered[plans.ACLKey(acl)] && !head.implies(acl)
 	})
 }
 
@@ -249,7 +263,8 @@ func (m *Merge) abandoned(changes []*change, head *declarations) (skipped []*cha
 	}
 	for _, c := range changes {
 		wasRemoval := c.Field == plans.FieldAbsent || (c.Field == plans.FieldExists && c.before.own == plans.Absent)
-		if !wasRemoval || !wasPending[c.Key] || c.target.isDeclared() {
+		isAbandoned := wasRemoval && wasPending[c.Key] && !c.target.isDeclared()
+		if !isAbandoned {
 			continue
 		}
 		removal := step{after: c.before}

@@ -54,7 +54,9 @@ func (c *change) judgeValue(live *state.Snapshot) {
 	now, target := c.Read(live), cmp.Or(c.target.own, plans.Absent)
 	switch {
 	case !c.target.isDeclared() && !c.isRemovedWithBlock(): // The value is no longer declared, and stays as it is.
+		c.verdict = done
 	case now.NotOffered && target == plans.Absent: // A cluster without such values has none to remove.
+		c.verdict = done
 	case now.IsUnknown():
 		c.wait(now.WhyUnknown)
 	default:
@@ -71,6 +73,7 @@ func (c *change) judgeValue(live *state.Snapshot) {
 func (c *change) judgeAbsentPrincipal(live *state.Snapshot) {
 	switch {
 	case !c.target.isDeclared(): // Removing the absent_principal block changes nothing in the cluster.
+		c.verdict = done
 	case live.Access == nil || live.Access.Unreadable != "":
 		c.wait("the ACLs cannot be read")
 	default:

@@ -93,7 +93,11 @@ func (v *Version) isComplete() bool {
 // canReadTopic reports whether the version shows how a topic is declared, or shows that it is not
 // declared.
 func (v *Version) canReadTopic(name string) bool {
-	return !v.brokenTopics[name] && (!v.brokenTeams.IsOfBrokenTeam(name) || v.Desired.Declares(name))
+	if v.brokenTopics[name] {
+		return false
+	}
+	mayBeInBrokenFolder := v.brokenTeams.IsOfBrokenTeam(name) && !v.Desired.Declares(name)
+	return !mayBeInBrokenFolder
 }
 
 // canReadBlock reports whether the version can read the blocks that a principal has in one folder.
@@ -101,9 +105,11 @@ func (v *Version) canReadBlock(block config.Grantee) bool {
 	return !v.brokenBlocks[block] && !v.brokenTeams.IsBrokenTeam(block.Team)
 }
 
-// canReadGrant reports whether the version shows if an ACL is declared. The argument block is the principal
-// block in which another version declares that ACL. If it is a team's block, the team that owns the ACL's
-// resource in this version must be readable too, since the block may have moved there.
+// canReadGrant reports whether v shows for certain that an ACL is declared, or that it is not. The argument block is
+// the principal block that declares the ACL in another version. v must be able to read that block.
+//
+// If the block is in a team's folder, the ACL may have moved to the team that owns its resource in v. So v must be able
+// to read that team's block too.
 func (v *Version) canReadGrant(acl state.ACL, block config.Grantee) bool {
 	if !v.canReadBlock(block) {
 		return false
@@ -112,7 +118,8 @@ func (v *Version) canReadGrant(acl state.ACL, block config.Grantee) bool {
 		return true
 	}
 	if len(v.brokenBlocks) == 0 { // This is a shortcut for the case that only whole teams have errors.
-		return v.brokenTeams.GranteeOf(acl).Team == ""
+		isOfBrokenTeam := v.brokenTeams.GranteeOf(acl).Team != ""
+		return !isOfBrokenTeam
 	}
 	return v.canReadBlock(v.Desired.GranteeOf(acl))
 }
@@ -154,20 +161,26 @@ type Versions []*Version
 // The argument first is nil if its commit is unusable. The last applied commit then takes its place. If that
 // commit is unusable too, the result is empty.
 func ReadBase(first *Version, lastApplied []state.AppliedCommit, read Reader) (base Versions, err error) {
-	if first != nil {
-		base = Versions{first}
+	if first == nil && len(lastApplied) > 0 {
+		if first, err = read.usable(lastApplied[0].Commit, lastApplied[0].Dir, config.Part{}); err != nil {
+			return nil, err
+		}
+	}
+	if first == nil {
+		return nil, nil
+	}
+	base = Versions{first}
+	if first.isComplete() {
+		return base, nil
 	}
 	for i, applied := range lastApplied {
-		only := config.Part{Team: func(t *config.Team) bool { return slices.Contains(applied.Teams, t.Name) }}
-		switch {
-		case len(base) > 0 && (base[0].isComplete() || applied.Commit == base[0].Commit):
-			continue // This commit has nothing to fill in.
-		case len(base) == 0 && i > 0: // The last applied commit is unusable, too.
-			return nil, nil
-		case len(base) == 0: // The last applied commit takes the place of first, so all teams are needed.
-			only.Team = nil
-		case i == 0: // The last applied commit fills in for the parts of first that have errors.
-			only.Team = first.needsTeam
+		if applied.Commit == first.Commit {
+			continue
+		}
+		// The last applied commit can fill in for any team, but an older commit only for the teams that it lists.
+		only := config.Part{Team: first.needsTeam}
+		if i > 0 {
+			only.Team = func(t *config.Team) bool { return slices.Contains(applied.Teams, t.Name) }
 		}
 		v, err := read.usable(applied.Commit, applied.Dir, only)
 		if err != nil {
@@ -228,10 +241,12 @@ type combination struct {
 	config.Desired
 
 	versions Versions
-	// used maps each earlier version to the teams that it fills in for. The name "" stands for the top
-	// folder.
+	// used maps each earlier version to the teams that it fills in for.
 	used map[*Version][]string
 }
+
+// topFolder stands for the top folder among the names of teams in combination.used.
+const topFolder = ""
 
 // combine returns what the versions declare together.
 func (vs Versions) combine() *combination {
@@ -272,7 +287,7 @@ func (c *combination) addTeams() {
 			}
 			if v.canReadTeam(team) {
 				team.Broken = false
-				c.use(v, "")
+				c.use(v, topFolder)
 			}
 		}
 	}
@@ -333,10 +348,11 @@ func (c *combination) addPrincipal(v *Version, p config.Principal) {
 	block := blockOf(p)
 	isAbsent := c.AbsentPrincipal(p.Name) != nil
 	p.ACLs = lists.Filter(p.ACLs, func(acl state.ACL) bool {
-		return c.versions.ofGrant(acl, block) == v && (acl.Deny || !isAbsent)
+		isRevoked := isAbsent && !acl.Deny
+		return c.versions.ofGrant(acl, block) == v && !isRevoked
 	})
 	switch {
-	case p.Broken:
+	case p.Broken: // A block with errors is added only if no version can take its place.
 		if readable := c.versions.ofBlock(block); readable != nil {
 			c.use(readable, block.Team)
 			return
@@ -353,7 +369,7 @@ func (c *combination) addPrincipal(v *Version, p config.Principal) {
 func (c *combination) fallbackCommits() (commits []state.AppliedCommit) {
 	for _, v := range c.versions {
 		if teams, isUsed := c.used[v]; isUsed {
-			teams = lists.Filter(lists.SortedUnique(teams), func(name string) bool { return name != "" })
+			teams = lists.Filter(lists.SortedUnique(teams), func(name string) bool { return name != topFolder })
 			commits = append(commits, state.AppliedCommit{Commit: v.Commit, Dir: v.Dir, Teams: teams})
 		}
 	}

@@ -41,18 +41,22 @@ func (c *change) awaitsRepair(head *declarations) bool {
 	if c.Field != plans.FieldACL || head.isOfAbsentPrincipal(c.Key) {
 		return false
 	}
-	owner, latest := head.GranteeOf(c.acl()), head.versions[0]
-	top := config.Grantee{Principal: owner.Principal}
-	switch {
-	case head.versions.ofBlock(owner) == nil, head.versions.ofBlock(top) == nil:
-		return true
-	case !c.revokes():
-		return false
-	case !latest.canReadBlock(top):
+	// Two blocks can declare the ACL: one in the folder of the team that owns the resource, and one in the top folder.
+	teamBlock := head.GranteeOf(c.acl())
+	topBlock := config.Grantee{Principal: teamBlock.Principal}
+	wasNeverReadable := head.versions.ofBlock(teamBlock) == nil || head.versions.ofBlock(topBlock) == nil
+	if wasNeverReadable {
 		return true
 	}
-	hasChanged := c.oldVersion == nil || c.oldVersion.folders[owner.Team] != latest.folders[owner.Team]
-	return !latest.canReadBlock(owner) && hasChanged && latest.mentions(owner)
+	if !c.revokes() {
+		return false
+	}
+	latest := head.versions.latest()
+	if !latest.canReadBlock(topBlock) {
+		return true
+	}
+	hasFolderChanged := c.oldVersion == nil || c.oldVersion.folders[teamBlock.Team] != latest.folders[teamBlock.Team]
+	return !latest.canReadBlock(teamBlock) && hasFolderChanged && latest.mentions(teamBlock)
 }
 
 // mentions reports whether the name of g's principal appears anywhere in the files of g's team. It
@@ -72,9 +76,10 @@ func closeWithoutOldValue(changes []*change, live *state.Snapshot) {
 		if c.oldVersion != nil || c.verdict != writes || isOfMissingTopic(c.Key, live) {
 			continue
 		}
-		c.verdict = done
 		if c.CanConflict() {
 			c.refuse("it is not as declared, and no applied commit shows whether a merge or a person has caused that")
+		} else {
+			c.verdict = done
 		}
 	}
 }
@@ -85,12 +90,15 @@ func closeWithoutOldValue(changes []*change, live *state.Snapshot) {
 func deferACLs(changes []*change) (deferred bool) {
 	waiting := lists.Filter(changes, func(c *change) bool { return c.verdict == waits && c.Field == plans.FieldACL })
 	for _, c := range changes {
-		isDue := c.verdict == writes || (c.verdict == done && c.isImplied)
-		if c.Field != plans.FieldACL || !isDue {
+		// An implied ACL counts as done only because of another ACL, whose grant can still be waiting.
+		canBeDeferred := c.verdict == writes || (c.verdict == done && c.isImplied)
+		if c.Field != plans.FieldACL || !canBeDeferred {
 			continue
 		}
 		first := slices.IndexFunc(waiting, func(other *change) bool {
-			return (other.Since == c.Since || !c.isFromThisRun) && c.aclChange().Needs(other.aclChange())
+			isOfSameMerge := other.Since == c.Since
+			mayWaitForOther := isOfSameMerge || !c.isFromThisRun
+			return mayWaitForOther && c.aclChange().Needs(other.aclChange())
 		})
 		if first >= 0 {
 			c.wait("it waits for " + waiting[first].Words())

@@ -9,7 +9,7 @@ import (
 	"ballast/planner/plans"
 )
 
-// work maps each key that a plan changes to the writes to Kafka that change it. With that, the journal can
+// work is an index of a plan: for each key, it has the Kafka requests that change the key. With that, the journal can
 // mark a pending change as done as soon as its last write has succeeded.
 type work struct {
 	// requests has the requests that must succeed for each key. The keys of brokers have none. Their changes
@@ -93,7 +93,7 @@ func (w *work) addStep(s *plans.Step) {
 				w.factorAfter[request] = len(m.After)
 			}
 		}
-	case plans.Cordon, plans.Demote, plans.MoveLogDir:
+	case plans.Cordon, plans.Demote, plans.MoveLogDir: // The keys of brokers have no requests.
 	}
 }
 
@@ -107,29 +107,31 @@ func (w *work) addAbsent(principal string, s *plans.Step) {
 // addBalance adds the request of an edit to w.balance, if the balance causes any of its copies.
 func (w *work) addBalance(e *plans.Edit) {
 	var bytes int64
-	for _, cause := range e.Causes[:min(e.Copies, len(e.Causes))] {
-		if cause == plans.BalanceAddress {
+	for i, cause := range e.Causes {
+		causesCopy := i < e.Copies // The causes of the copies come first.
+		if causesCopy && cause == plans.BalanceAddress {
 			bytes += e.CopySize.Bytes
 		}
 	}
-	switch {
-	case bytes == 0:
-	case e.LogDirMove != nil:
-		request := journal.Request{Op: journal.Op(plans.MoveLogDir), Item: journal.LogDirItem(e.LogDirMove)}
-		w.balance = append(w.balance, journal.Copy{Request: request, Bytes: bytes})
-	default:
-		request := journal.MoveRequest(plans.Reassign, e.Topic(), e.Assignment.Partition)
-		w.balance = append(w.balance, journal.Copy{Request: request, Bytes: bytes})
+	if bytes == 0 {
+		return
 	}
+	var request journal.Request
+	if e.LogDirMove != nil {
+		request = journal.Request{Op: journal.Op(plans.MoveLogDir), Item: journal.LogDirItem(e.LogDirMove)}
+	} else {
+		request = journal.MoveRequest(plans.Reassign, e.Topic(), e.Assignment.Partition)
+	}
+	w.balance = append(w.balance, journal.Copy{Request: request, Bytes: bytes})
 }
 
 // start records in the change that a plan is about to apply it. It also adds the new value to those that the
 // change expects in the cluster, because a run can be killed after the write and before recording it.
 func (c *change) start(w *work, head *declarations) {
 	c.Reason = w.unfinished[c.Key]
-	c.Partial = c.Reason != ""
+	isPlannedInPart := c.Reason != ""
 	c.Awaits = w.requests[c.Key]
-	if c.Partial && c.Field == plans.FieldReplicationFactor {
+	if isPlannedInPart && c.Field == plans.FieldReplicationFactor {
 		// A partition whose replication factor must wait can still move for another reason. That move must
 		// not count as completing the change.
 		reachesTarget := func(r journal.Request) bool { return plans.Number(w.factorAfter[r]) == c.target.own }
@@ -138,10 +140,11 @@ func (c *change) start(w *work, head *declarations) {
 	if c.Awaits == nil { // A new topic gets all of its values from the request that creates it.
 		c.Awaits = w.requests[plans.Key{Address: c.Address, Field: plans.FieldExists}]
 	}
+	// The keys of brokers and of the balance have no requests, so only their edits show that the plan works on them.
 	causesEdits := topicOf(c.Key) == "" && w.byAddress[c.Address]
-	// A partial change has started only if the plan does some of its work.
-	c.Started = !c.Partial || len(c.Awaits) > 0 || causesEdits
-	c.Partial = c.Partial || c.conflict != "" // The partitions that conflict keep the change open.
+	hasWorkInPlan := len(c.Awaits) > 0 || causesEdits
+	c.Started = !isPlannedInPart || hasWorkInPlan
+	c.Partial = isPlannedInPart || c.conflict != "" // The partitions that conflict keep the change open.
 	c.Copying = c.Copying || (w.copying[c.Address] && c.canCopy(head))
 	if c.Key == plans.BalanceKey {
 		c.Copies = w.balance
