@@ -48,10 +48,12 @@ func Apply(ctx context.Context, o Options, request ApplyRequest) (Applied, error
 		a.Result.Exit = apply.ExitRefused
 	}
 	a.Plan, a.Exit = r.Plan, a.Result.Exit
+	isUnfinishedMerge := request.Changed && err == nil && !a.Result.Finished
 	if a.Unapplied != nil || a.Unrecorded != nil {
 		a.Exit = apply.ExitStopped
-	} else if request.Changed && err == nil && !a.Result.Finished {
-		a.Exit = apply.ExitDone // Changes of earlier merges can still be pending.
+	} else if isUnfinishedMerge {
+		// Unapplied is nil, so earlier jobs have already reported all that is left. It does not fail this job too.
+		a.Exit = apply.ExitDone
 	}
 	return a, err
 }
@@ -134,8 +136,8 @@ func (r *applyRun) confirmNewPlan(ctx context.Context, planned Planned) error {
 	if err := r.useNewPlan(planned, merge.Notes{}); err != nil {
 		return err
 	}
-	isConfirmed := !r.request.AutoApprove
-	if err := r.checkCheckout(ctx, isConfirmed); err != nil {
+	isAttended := !r.request.AutoApprove
+	if err := r.checkCheckout(ctx, isAttended); err != nil {
 		return err
 	}
 	if err := r.checkUnattendedLosses(ctx, planned.Snapshot); err != nil {
@@ -147,7 +149,7 @@ func (r *applyRun) confirmNewPlan(ctx context.Context, planned Planned) error {
 	if err := r.request.Confirm("Apply this plan to " + r.ws.describeCluster() + "?"); err != nil {
 		return err
 	}
-	return r.ws.requireController(ctx) // The answer can have taken hours.
+	return r.ws.requireController(ctx) // Check again, because the person may have taken hours to answer.
 }
 
 // useNewPlan shows a plan that was just made. It returns an error if the plan cannot be applied.
@@ -182,28 +184,29 @@ func (r *applyRun) useSavedPlan(ctx context.Context) (err error) {
 // The error suggests the plan's own directory. Apply does not use that directory automatically, because a
 // plan must not choose the policies that check it.
 func (r *applyRun) checkDirOfPlan() error {
-	in := r.ws.Invocation
-	namesDir := in.Options.Dir != "."
-	if in.Options.Connect.SpecifiesCluster() || files.HasConfiguration(in.Options.Dir) || namesDir {
+	o := &r.ws.Options
+	namesDir := o.Dir != "."
+	if o.Connect.SpecifiesCluster() || files.HasConfiguration(o.Dir) || namesDir {
 		return nil
 	}
-	in.Options.Dir = "DIR"
+	suggested := r.ws.Invocation
+	suggested.Options.Dir = "DIR"
 	if dir := r.Plan.Config.Dir; dir != "" && files.HasConfiguration(dir) {
-		in.Options.Dir = dir
+		suggested.Options.Dir = dir
 		loaded := config.Load(dir, config.Options{Offline: true, Blocks: []string{"cluster"}})
 		if len(loaded.Clusters) > 1 {
-			in.Options.Config.Cluster = r.Plan.Cluster.Name
+			suggested.Options.Config.Cluster = r.Plan.Cluster.Name
 		}
 	}
 	return diag.Fail("A saved plan needs its configuration",
 		"The current directory has no *.hcl files. Name the directory with -config: %s",
-		in.SuggestApplyOf(r.request.PlanFile))
+		suggested.SuggestApplyOf(r.request.PlanFile))
 }
 
 // connectForOlderPlan connects to the cluster for a saved or resumed plan. Errors in the configuration matter
 // only if they concern that plan, which approve checks later.
 func (r *applyRun) connectForOlderPlan(ctx context.Context) error {
-	r.ws.scope = plans.Only()
+	r.ws.scope = plans.Only() // This is the empty scope.
 	if err := r.ws.connect(ctx); err != nil {
 		return err
 	}
@@ -257,7 +260,8 @@ func (r *applyRun) run(ctx context.Context, o apply.Options) (apply.Result, erro
 	if ctx.Err() != nil {
 		return apply.Result{}, diag.Interrupted()
 	}
-	r.ws.Client.LimitWaitForController(0) // A run that has begun waits up to gate_timeout.
+	const clientDefault = 0
+	r.ws.Client.LimitWaitForController(clientDefault) // A run that has begun waits up to gate_timeout.
 	// The run outlives ctx, because it must still record what it leaves behind.
 	o.Stop = ctx.Done()
 	result, err := r.request.Execute(context.WithoutCancel(ctx), o)

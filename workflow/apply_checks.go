@@ -24,22 +24,24 @@ import (
 // and a resumed plan could come from anyone with write access to the journal.
 func (r *applyRun) approve(ctx context.Context, p *plans.Plan, live *state.Snapshot) error {
 	r.Plan = p
+	isNewPlan := !r.request.Resume && r.request.PlanFile == ""
+	if isNewPlan {
+		// This process has just made the plan from the configuration. But a job may have applied a merge
+		// while this process waited for confirmation or for the lock.
+		const isAttended = false // Whoever confirmed the plan did not know of such a merge.
+		return r.checkCheckout(ctx, isAttended)
+	}
 	if r.request.Resume {
 		r.ws.Options.Reporter.Resuming(p)
 		r.cursorsAtResume = r.ws.Journal.LastRead().Cursors()
-	} else if r.request.PlanFile == "" {
-		// This process has just made the plan from the configuration. But a job may have applied a merge
-		// while this process waited for confirmation or for the lock.
-		const isConfirmed = false // Nobody has seen such a merge.
-		return r.checkCheckout(ctx, isConfirmed)
 	}
 	err := cmp.Or(r.ws.checkLabel("plan", p.Cluster.Name), r.checkPlan(), r.checkDeclarationErrors(), r.checkDeclared())
 	if err != nil {
 		return err
 	}
 	if !r.request.Resume {
-		isConfirmed := !r.request.AutoApprove
-		if err := r.checkCheckout(ctx, isConfirmed); err != nil {
+		isAttended := !r.request.AutoApprove
+		if err := r.checkCheckout(ctx, isAttended); err != nil {
 			return err
 		}
 	}
@@ -59,8 +61,8 @@ func (r *applyRun) checkPlan() error {
 }
 
 // checkUnattendedLosses refuses a plan that deletes records with -auto-approve, if jobs apply merges to the
-// cluster. There, allow_data_loss may be left from an earlier merge, and somebody may have changed the value
-// by hand since. The loss is allowed if -target names its setting, or if its change is still pending.
+// cluster. On such a cluster, allow_data_loss may be left from an earlier merge, and somebody may have changed the
+// value by hand since. The loss is allowed if -target names the setting, or if a merged change of it is still pending.
 //
 // With -local-journal, or if the journal could not be read, it is unknown whether jobs apply merges. The rule then
 // applies, too.
@@ -71,24 +73,25 @@ func (r *applyRun) checkUnattendedLosses(ctx context.Context, live *state.Snapsh
 	getsMerges := len(r.ws.Journal.LastRead().Cursors()) > 0
 	isLocal := r.ws.Options.LocalJournal != ""
 	isUnread := live.IsUnread(state.PartJournal)
-	if !getsMerges && !isLocal && !isUnread {
+	mayGetMerges := getsMerges || isLocal || isUnread
+	if !mayGetMerges {
 		return nil
 	}
-	var unnamed []plans.Key
+	var unrequested []plans.Key
 	for e := range r.Plan.Edits() {
 		if e.LosesData() && !slices.Contains(r.Plan.Targets, e.Target()) {
-			unnamed = append(unnamed, e.Key)
+			unrequested = append(unrequested, e.Key)
 		}
 	}
-	if len(unnamed) > 0 {
+	if len(unrequested) > 0 {
 		// After an error, no change counts as pending.
 		cursor := r.ws.cursorIn(ctx, r.ws.Journal.LastRead())
 		open, _ := r.ws.assessOpenChanges(ctx, cursor, observation{snapshot: live})
 		for _, change := range lists.Filter(open, merge.Open.IsPending) {
-			unnamed = slices.DeleteFunc(unnamed, func(key plans.Key) bool { return key == change.Key })
+			unrequested = slices.DeleteFunc(unrequested, func(key plans.Key) bool { return key == change.Key })
 		}
 	}
-	if len(unnamed) == 0 {
+	if len(unrequested) == 0 {
 		return nil
 	}
 	summary := "This plan deletes records, but no merged commit asks for that"
@@ -101,7 +104,7 @@ func (r *applyRun) checkUnattendedLosses(ctx context.Context, live *state.Snapsh
 	return &apply.Refusal{
 		Code:    "unattended_loss",
 		Summary: summary,
-		Items:   lists.Map(unnamed, plans.Key.Target),
+		Items:   lists.Map(unrequested, plans.Key.Target),
 		Next: "Somebody may have changed these settings by hand. To keep the records, declare the live values.\n" +
 			"To delete them, name each setting with -target, or leave out -auto-approve.",
 	}

@@ -37,9 +37,8 @@ func Check(ctx context.Context, o Options, asked check.Options, wait time.Durati
 	return check.Make(check.Observation{Snapshot: snap, FromFile: true}, asked)
 }
 
-// checkLive reads the cluster and checks it. It repeats the check until it passes
-// twice in a row, for at most the duration in the argument wait. One pass is not enough: brokers learn of a
-// change one after another, and the next command could ask a slower broker.
+// checkLive checks the live cluster until it passes twice in a row, or until the time to wait is over. One pass is not
+// enough: brokers learn of a change one after another, and the next command could ask a slower broker.
 func (ws *workspace) checkLive(ctx context.Context, o check.Options, wait time.Duration) (*check.Report, error) {
 	if err := ws.loadForCluster(); err != nil {
 		return nil, err
@@ -58,20 +57,20 @@ func (ws *workspace) checkLive(ctx context.Context, o check.Options, wait time.D
 		isLast := !began.Before(deadline)
 		r, err := c.next(ctx, isLast)
 		passed := err == nil && r.OK
-		obstacle, isTemporary := checkObstacle(r, err)
-		passedTwice := passed && passedBefore
+		failure, isTemporary := failureOfCheck(r, err)
+		needsSecondPass := passed && !passedBefore
+		needsAnotherCheck := needsSecondPass || isTemporary
 		// A quick check never decides the result, so a full one follows it even after the deadline.
-		canWait := isTemporary && (c.wasQuick || time.Now().Before(deadline))
-		if passedTwice || !canWait {
-			if err == nil && slices.ContainsFunc(r.Reasons, func(f check.Finding) bool { return f.Remedies != nil }) {
-				ws.noteJournalHealth(c.failed)
-				ws.readObstacles(ctx)
+		mayCheckAgain := c.wasQuick || time.Now().Before(deadline)
+		if !needsAnotherCheck || !mayCheckAgain {
+			if err == nil {
+				c.prepareRemedies(ctx, r)
 			}
 			return r, err
 		}
-		if !passed && obstacle != announced {
-			ws.Options.Reporter.Notice("Waiting: " + phrase.Safe(obstacle))
-			announced = obstacle
+		if !passed && failure != announced {
+			ws.Options.Reporter.Notice("Waiting: " + phrase.Safe(failure))
+			announced = failure
 		}
 		passedBefore = passed
 
@@ -83,15 +82,15 @@ func (ws *workspace) checkLive(ctx context.Context, o check.Options, wait time.D
 	}
 }
 
-// checkObstacle returns the first reason why a check has failed, or "", and reports whether waiting can help.
-// A failed connection is temporary, because the bootstrap broker can be restarting.
-func checkObstacle(r *check.Report, err error) (obstacle string, isTemporary bool) {
+// failureOfCheck returns the first reason why a check has failed, or "" if it has passed. isTemporary means that the
+// failure can end by itself. A failed connection is temporary, because the bootstrap broker can be restarting.
+func failureOfCheck(r *check.Report, err error) (reason string, isTemporary bool) {
 	switch {
 	case err != nil:
 		d := diag.FromError(err, "")
 		return d.Summary, d.Code == codeUnreachable
 	case r.OK:
-		return "", true
+		return "", false
 	}
 	return r.Reasons[0].Summary, !r.FailsPermanently()
 }
@@ -106,8 +105,9 @@ type liveCheck struct {
 	traffic *trafficMeter
 	options check.Options
 
-	// failed is the snapshot of the last full check if that check has failed, and otherwise nil.
-	failed *state.Snapshot
+	// unhealthy is the snapshot that has failed the last full check. It is nil if that check has passed, or could not
+	// read the cluster.
+	unhealthy *state.Snapshot
 	// fullFailures counts the full checks that have failed in a row, without a quick one failing in between.
 	fullFailures int
 	// wasQuick means that the last report is from a quick check.
@@ -118,23 +118,35 @@ type liveCheck struct {
 // check finds, from 1 second up to 8.
 func (c *liveCheck) backoff() time.Duration {
 	const maxDoublings = 3
-	return time.Second << min(c.fullFailures/2, maxDoublings)
+	doublings := min(c.fullFailures/2, maxDoublings)
+	return time.Second << doublings
+}
+
+// prepareRemedies reads what Invocation.Complete needs to adapt the remedies of a report, if the report has any.
+func (c *liveCheck) prepareRemedies(ctx context.Context, r *check.Report) {
+	if slices.ContainsFunc(r.Reasons, func(f check.Finding) bool { return f.Remedies != nil }) {
+		c.ws.noteJournalHealth(c.unhealthy)
+		c.ws.readPauseAndLock(ctx)
+	}
 }
 
 // next returns the next report. A report that passes, or that is the last one, is always from a full check.
 func (c *liveCheck) next(ctx context.Context, isLast bool) (*check.Report, error) {
-	if c.failed != nil && !isLast && time.Since(c.failed.TakenAt) < fullCheckEvery {
+	hasFailedRecently := c.unhealthy != nil && time.Since(c.unhealthy.TakenAt) < fullCheckEvery
+	if hasFailedRecently && !isLast {
 		if r := c.quickFailure(ctx); r != nil {
 			c.wasQuick, c.fullFailures = true, 0
 			return r, nil
 		}
 	}
 	c.wasQuick = false
-	c.fullFailures++
-	r, err := c.full(ctx)
+	r, snap, err := c.full(ctx)
 	if err == nil && r.OK {
-		c.failed, c.fullFailures = nil, 0
+		c.unhealthy, c.fullFailures = nil, 0
+		return r, nil
 	}
+	c.unhealthy = snap
+	c.fullFailures++
 	return r, err
 }
 
@@ -144,9 +156,9 @@ func (c *liveCheck) quickFailure(ctx context.Context) *check.Report {
 	if err != nil {
 		return nil
 	}
-	snap.NotOffered.Configs = c.failed.NotOffered.Configs
+	snap.NotOffered.Configs = c.unhealthy.NotOffered.Configs
 	for i := range snap.Topics {
-		earlier := c.failed.Topic(snap.Topics[i].Name)
+		earlier := c.unhealthy.Topic(snap.Topics[i].Name)
 		if earlier == nil || earlier.Config == nil {
 			return nil
 		}
@@ -159,24 +171,26 @@ func (c *liveCheck) quickFailure(ctx context.Context) *check.Report {
 	return r
 }
 
-// full reads the whole cluster and checks it. It keeps the connections, unless the cluster cannot be read.
-// Another bootstrap address may work then.
-func (c *liveCheck) full(ctx context.Context) (r *check.Report, err error) {
+// full reads the whole cluster and checks it. If the read fails, the snapshot is nil, and full closes the connections,
+// so that the next check can try another bootstrap address.
+func (c *liveCheck) full(ctx context.Context) (*check.Report, *state.Snapshot, error) {
 	if c.ws.Client == nil {
 		if err := c.ws.dial(ctx); err != nil {
-			return nil, err
+			return nil, nil, err
 		}
 	}
 	client := c.ws.Client
-	if c.failed, err = c.traffic.read(ctx, client); err == nil {
-		return c.judge(ctx, c.failed)
+	snap, err := c.traffic.read(ctx, client)
+	if err != nil {
+		client.Close()
+		c.ws.Client = nil
+		if ctx.Err() != nil || isConnectionFailure(err) {
+			return nil, nil, ReadError(ctx, err)
+		}
+		return check.Unreadable(client.ClusterID(), time.Now().UTC(), c.options, err), nil, nil
 	}
-	client.Close()
-	c.ws.Client, c.failed = nil, nil
-	if ctx.Err() != nil || isConnectionFailure(err) {
-		return nil, ReadError(ctx, err)
-	}
-	return check.Unreadable(client.ClusterID(), time.Now().UTC(), c.options, err), nil
+	r, err := c.judge(ctx, snap)
+	return r, snap, err
 }
 
 // judge reads the quorum, and checks it together with a snapshot.

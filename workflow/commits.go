@@ -141,7 +141,7 @@ func (m *mergeRun) chooseCursor(
 	h, label := m.history, m.ws.Loaded.Desired.Cluster.Name
 	name, c = cursorOf(cursors, label)
 	if name == "" {
-		// A cursor keeps its name if the label or the directory changes later.
+		// The cluster block is renamed or new. After a rename, the cursor keeps its old name.
 		newName := fmt.Sprintf("%s@%.12s", label, h.Head)
 		name, c, err = renamedCursor(ctx, h, cursors)
 		return cmp.Or(name, newName), c, err
@@ -156,7 +156,7 @@ func (m *mergeRun) chooseCursor(
 	case c.Dir == h.Dir:
 		return name, c, nil
 	}
-	// The label's cursor has another directory. It belongs to this configuration only if that has moved here.
+	// The label's cursor names another directory. It is the right cursor only if the configuration has moved from there.
 	if moved, err := h.HasMoved(ctx, c.Commit, c.Dir); moved || err != nil {
 		return name, c, err
 	}
@@ -219,6 +219,7 @@ func commitBeforeCluster(ctx context.Context, h *git.History) (parent string, ad
 	}
 	label := h.Latest.Desired.Cluster.Name
 	isNewLabel := label != "" && !slices.Contains(before.Clusters, label)
+	// Read returns an empty version unless the parent declares the head's cluster, under whichever label.
 	hadOtherLabel := !before.IsEmpty() && len(before.Clusters) > 0
 	removesBlock := slices.ContainsFunc(before.Clusters, func(earlier string) bool {
 		return !slices.Contains(h.Latest.Clusters, earlier)
@@ -271,9 +272,11 @@ func (m *mergeRun) readStart(ctx context.Context) (v *merge.Version, err error) 
 		return nil, merge.Unusable("the configuration of commit %.12s has errors: %s (%s)",
 			commit, first.Summary, place)
 	}
-	// A new or rebuilt cluster can start from a commit that declares only other clusters, even after its first job.
-	isBeforeCluster := m.options.Since != "" && len(v.Clusters) > 0
-	if v.IsEmpty() && m.cursor.Commit != "" && !isBeforeCluster {
+	// The first job can start from a commit that lacks this cluster. With -since, a later job can too, if the commit
+	// declares other clusters. That is how a new or rebuilt cluster gets everything that is declared.
+	isFirstJob := m.cursor.Commit == ""
+	mayLackCluster := isFirstJob || (m.options.Since != "" && len(v.Clusters) > 0)
+	if v.IsEmpty() && !mayLackCluster {
 		return nil, merge.Unusable("commit %.12s does not have this cluster in %q", commit, dir)
 	}
 	return v, nil

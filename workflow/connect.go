@@ -1,7 +1,6 @@
 package workflow
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -49,6 +48,7 @@ func checkIdentity(f ConnectFlags, d *config.Desired, bootstrap []string, found 
 	if !f.Writes || f.Embedded {
 		return nil
 	}
+	// The block has no cluster_id here, because kafka.Dial has already refused a wrong one.
 	err := diag.FailAt(d.Cluster.Source, "missing_attribute", fmt.Sprintf("Cluster %q needs its cluster_id", own.Label),
 		"With several clusters, a wrong address could make ballast change the wrong cluster. Nothing was written.\n"+
 			"Check that the brokers at %s are part of cluster %q.", brokers, own.Label)
@@ -61,24 +61,25 @@ const codeUnreachable = "cluster_unreachable"
 
 // connectError turns a failed connection into an error that says what to check.
 func connectError(ctx context.Context, f ConnectFlags, d *config.Desired, bootstrap []string, err error) error {
-	var other *kafka.OtherClusterError
-	var unreachable *kafka.UnreachableError
+	other, isOtherCluster := errors.AsType[*kafka.OtherClusterError](err)
+	unreachable, isUnreachable := errors.AsType[*kafka.UnreachableError](err)
+	usesPropertiesFile := f.CommandConfig != "" || d.Cluster.PropertiesFile != ""
 	switch {
 	case ctx.Err() != nil:
 		return diag.Interrupted()
-	case errors.As(err, &other):
+	case isOtherCluster:
 		return diag.FailAt(d.Cluster.Source, "cluster_id_mismatch", "This is the wrong cluster",
 			"The configuration is for cluster %s, but the brokers at %s belong to cluster %s. "+
 				"Nothing was written. Check the addresses and the cluster_id. "+
 				"If you use -sandbox, check which cluster the snapshot came from.",
 			strconv.Quote(other.Want), phrase.Safe(strings.Join(bootstrap, ", ")), strconv.Quote(other.Found))
-	case errors.As(err, &unreachable) && unreachable.Denied:
+	case isUnreachable && unreachable.Denied:
 		return diag.Fail("The cluster rejected the credentials", "%v", err)
-	case unreachable != nil && cmp.Or(f.CommandConfig, d.Cluster.PropertiesFile) != "":
+	case isUnreachable && usesPropertiesFile:
 		return diag.FailAt(diag.Source{}, codeUnreachable, "Cannot connect to the cluster",
 			"%v\nCheck the addresses and the properties file. "+
 				"There, security.protocol, ssl.* and sasl.* take the place of the tls and sasl blocks.", unreachable)
-	case unreachable != nil:
+	case isUnreachable:
 		return diag.FailAt(diag.Source{}, codeUnreachable, "Cannot connect to the cluster",
 			"%v\nCheck that the addresses are correct and that this machine can reach them.\n"+
 				"To plan without a cluster: ballast plan -snapshot FILE",

@@ -53,6 +53,7 @@ func (f ConnectFlags) clusterBlock(dir, id string) config.Cluster {
 	if block.PropertiesFile == "" || filepath.IsAbs(block.PropertiesFile) {
 		return block
 	}
+	// The flag's path is relative to the working directory, but the block's path must be relative to dir.
 	block.PropertiesFile, _ = filepath.Abs(block.PropertiesFile)
 	dir, _ = filepath.Abs(dir)
 	if relative, err := filepath.Rel(dir, block.PropertiesFile); err == nil {
@@ -95,11 +96,11 @@ func connectionOptions(f ConnectFlags, block config.Cluster) (o kafka.Options, e
 		return o, diag.Fail("No cluster is configured",
 			"Add a block `cluster \"NAME\" { bootstrap = [\"HOST:PORT\"] }`, or use -bootstrap HOST:PORT.")
 	}
-	return o, findRegion(&o, block)
+	return o, fillInRegion(&o, block)
 }
 
-// findRegion fills in the region that AWS_MSK_IAM needs.
-func findRegion(o *kafka.Options, block config.Cluster) error {
+// fillInRegion fills in the region that AWS_MSK_IAM needs.
+func fillInRegion(o *kafka.Options, block config.Cluster) error {
 	if o.SASL == nil || o.SASL.Mechanism != connection.AWSMSKIAM {
 		return nil
 	}

@@ -31,7 +31,8 @@ func (ws *workspace) requireController(ctx context.Context) error {
 	return nil
 }
 
-// CheckController reports whether the controller answers within 15 seconds. If not, it shows an error.
+// CheckController shows an error and returns false if no controller answers within 15 seconds. It returns true if
+// ctx ends first, because an interruption says nothing about the controller.
 func (c *Cluster) CheckController(ctx context.Context) bool {
 	c.Client.LimitWaitForController(urgentControllerTimeout)
 	err := c.Client.CheckController(ctx)

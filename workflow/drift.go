@@ -22,11 +22,12 @@ func Drift(ctx context.Context, o Options) (r *drift.Report, compared bool) {
 	p, seen := planTargets(ctx, ws, extraReads{acls: true, onlyEdits: true})
 	declared := ws.Loaded.Desired
 	if seen.snapshot != nil {
-		d := drift.Comparable(declared, seen.snapshot)
-		if isRelaxed := d != declared; isRelaxed {
-			p = seen.plan(ctx, d, plans.Scope{})
+		// Some requirements, such as fewer partitions, cause errors that would hide a topic's other differences.
+		relaxed := drift.Comparable(declared, seen.snapshot)
+		if relaxed != declared {
+			p = seen.plan(ctx, relaxed, plans.Scope{})
 		}
-		attributeErrors(ctx, seen, d, p)
+		attributeErrors(ctx, seen, relaxed, p)
 	}
 	unfinished, isRunning := ws.unfinishedPlan(ctx, seen.snapshot)
 	r = drift.Make(ws.Options.Tool, p, seen.snapshot, declared)
@@ -71,8 +72,8 @@ func openChanges(ctx context.Context, ws *workspace, seen observation, scope pla
 	return slices.DeleteFunc(open, isOutOfScope), gitErr
 }
 
-// hasInAnyTeam reports whether a scope has the address of an open change. Such an address names no team, but the
-// scope can have the same principal within a team.
+// hasInAnyTeam is like scope.Has, but ignores the team in the address of a principal. An open change names only the
+// principal, while a scope can name that principal's block in one team's folder.
 func hasInAnyTeam(scope plans.Scope, address plans.Address) bool {
 	isSamePrincipal := func(scoped plans.Address) bool {
 		g, isGrantee := scoped.Grantee()

@@ -19,7 +19,7 @@ type factReader struct {
 	traffic *trafficMeter
 	// hasOffsets means that the snapshot came with the offsets of all topics and groups.
 	hasOffsets bool
-	// askedRates and askedGroups have the topics for which that fact was asked for.
+	// askedRates has the topics whose traffic rates were requested. askedGroups is the same for their consumer groups.
 	askedRates, askedGroups map[string]bool
 }
 

@@ -21,7 +21,9 @@ const offsetsTopic = "__consumer_offsets"
 func (r *applyRun) includeOffsetsTopic(ctx context.Context, before *state.Snapshot) error {
 	drains := slices.ContainsFunc(r.Plan.Brokers, func(b plans.Broker) bool { return b.Drains })
 	locksWithGroup := r.ws.topicLog != nil && r.rehearsal == nil
-	if !drains || !locksWithGroup || before.Topic(offsetsTopic) != nil || r.request.ExpectDigest != "" {
+	lockMayCreateTopic := locksWithGroup && before.Topic(offsetsTopic) == nil
+	mayReplacePlan := r.request.ExpectDigest == ""
+	if !drains || !lockMayCreateTopic || !mayReplacePlan {
 		return nil
 	}
 	if err := r.openJournal(ctx); err != nil {

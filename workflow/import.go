@@ -101,13 +101,14 @@ func (ws *workspace) warnOfFragileTopics(r importer.Result, snap *state.Snapshot
 		return
 	}
 	written := lists.Set(lists.Map(r.Files, func(f importer.File) string { return filepath.ToSlash(f.Name) }))
-	isReported := map[[2]string]bool{}
+	type problem struct{ code, address string }
+	isReported := map[problem]bool{}
 	for _, d := range r.Diagnostics {
-		isReported[[2]string{d.Code, d.Address}] = true
+		isReported[problem{d.Code, d.Address}] = true
 	}
 	found := lists.Filter(findings.Diagnose(r.Loaded.Desired, snap), func(f findings.Finding) bool {
 		hasNoSpareReplica := f.Code == "min_isr_equals_rf" || f.Code == "rf_below_min_isr"
-		return hasNoSpareReplica && written[f.Source.File] && !isReported[[2]string{f.Code, string(f.Address)}]
+		return hasNoSpareReplica && written[f.Source.File] && !isReported[problem{f.Code, string(f.Address)}]
 	})
 	ws.Options.Reporter.GroupedDiagnostics(r.Loaded, findings.Diagnostics(found))
 }
@@ -171,7 +172,7 @@ func (ws *workspace) loadForImport(update bool) (isNew bool, err error) {
 	case len(labels) > 0 && !hasSource:
 		return false, diag.Fail("Unknown cluster "+strconv.Quote(name), "%sTo add this cluster, pass its address: %s",
 			phrase.DidYouMeanAs("%q", name, labels), ws.Suggest("import", "-bootstrap", "HOST:PORT"))
-	case len(labels) == 0 && exists:
+	case len(labels) == 0 && exists: // There are files, but no cluster block.
 		err := ws.loadValidWithoutLabel()
 		switch {
 		case err != nil:
@@ -221,13 +222,14 @@ func (ws *workspace) readForImport(ctx context.Context, isNew bool) (snap *state
 	if err != nil {
 		return nil, err
 	}
-	snap.Topics = slices.DeleteFunc(snap.Topics, func(t state.Topic) bool {
-		err := config.CheckTopicName(t.Name)
-		if err != nil {
+	isInvalid := map[string]bool{}
+	for _, t := range snap.Topics {
+		if err := config.CheckTopicName(t.Name); err != nil {
+			isInvalid[t.Name] = true
 			ws.Options.Reporter.Notice("Warning: skipped topic " + strconv.Quote(t.Name) + ": " + phrase.Safe(err.Error()))
 		}
-		return err != nil
-	})
+	}
+	snap.Topics = slices.DeleteFunc(snap.Topics, func(t state.Topic) bool { return isInvalid[t.Name] })
 	return snap, nil
 }
 
@@ -336,7 +338,8 @@ func (ws *workspace) checkUnreadForImport(ctx context.Context, snap *state.Snaps
 	unread := snap.UnexpectedUnread()
 	missing := lists.Filter(unread, func(u state.Unread) bool {
 		isImported := slices.Contains(importedParts, u.What) || u.What.ValueKind() != nil
-		return isImported && !u.Cause.IsDenial() && u.Cause != ""
+		hasOtherCauseThanRights := u.Cause != "" && !u.Cause.IsDenial()
+		return isImported && hasOtherCauseThanRights
 	})
 	if len(missing) > 0 {
 		first := findings.Unread(missing)[0]
@@ -389,8 +392,8 @@ func (ws *workspace) checkImportedID(snap *state.Snapshot) error {
 func (ws *workspace) checkImportResult(r importer.Result, snap *state.Snapshot, o importer.Options) error {
 	isEmpty := r.Topics+r.Principals == 0 && len(snap.Topics) == 0
 	// For an empty cluster, `ballast init` is the better start, unless -cluster asks for a block with that label.
-	onlyConnects := isEmpty && o.NewCluster != nil && ws.Options.Config.Cluster == ""
-	isWorthWriting := len(r.Files) > 0 && !onlyConnects
+	prefersInit := isEmpty && o.NewCluster != nil && ws.Options.Config.Cluster == ""
+	isWorthWriting := len(r.Files) > 0 && !prefersInit
 	switch {
 	case diag.HasErrors(r.Diagnostics):
 		first := r.Diagnostics[slices.IndexFunc(r.Diagnostics, diag.IsError)]

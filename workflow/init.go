@@ -37,8 +37,8 @@ func Init(ctx context.Context, o Options) (Initialized, error) {
 			return result, err
 		}
 	}
-	isOfUsers := func(t state.Topic) bool { return !t.Internal && t.Name != config.DefaultJournalTopic }
-	result.Topics = len(lists.Filter(live.Topics, isOfUsers))
+	isUserTopic := func(t state.Topic) bool { return !t.Internal && t.Name != config.DefaultJournalTopic }
+	result.Topics = len(lists.Filter(live.Topics, isUserTopic))
 	text := config.Starter(*block, len(live.Brokers), ws.canKeepJournal(ctx, block))
 	if err := checkStarterFits(o.Dir, text); err != nil {
 		return result, err
@@ -82,9 +82,9 @@ func checkStarterFits(dir string, text []byte) error {
 	if err := refuseTeamFolder(dir); err != nil {
 		return err
 	}
-	with := config.Load(dir, config.Options{Offline: true, Edited: map[string][]byte{"cluster.hcl": text}})
+	withStarter := config.Load(dir, config.Options{Offline: true, Edited: map[string][]byte{"cluster.hcl": text}})
 	isRepeated := func(d diag.Diagnostic) bool { return d.Code == "duplicate_block" }
-	if len(config.ClusterNames(dir)) > 0 || slices.ContainsFunc(with.Diagnostics, isRepeated) {
+	if len(config.ClusterNames(dir)) > 0 || slices.ContainsFunc(withStarter.Diagnostics, isRepeated) {
 		return diag.Fail("Directory "+strconv.Quote(dir)+" already has a configuration",
 			"No file was changed. To add a cluster to it: ballast import -cluster NAME -bootstrap HOST:PORT %s",
 			phrase.ShellWord(dir))

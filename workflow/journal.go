@@ -99,10 +99,12 @@ func (ws *workspace) declaredMinISR() journal.DeclaredMinISR {
 		if t == nil {
 			return state.ConfigValue{}, false
 		}
-		value, isSet := t.Config[state.MinISRConfig]
-		isIgnored := topicconfig.IsForeignKey(state.MinISRConfig, t.IgnoreConfig)
-		if isSet || isIgnored { // An ignored config has no declared value, not even the inherited one.
-			return state.ConfigValue{Value: value, Source: state.SourceTopic}, isSet
+		if value, isSet := t.Config[state.MinISRConfig]; isSet {
+			return state.ConfigValue{Value: value, Source: state.SourceTopic}, true
+		}
+		if topicconfig.IsForeignKey(state.MinISRConfig, t.IgnoreConfig) {
+			// An ignored config has no declared value, not even the inherited one.
+			return state.ConfigValue{Source: state.SourceTopic}, false
 		}
 		if inheritance == nil {
 			snap, err := ws.Client.Snapshot(ctx)
@@ -137,8 +139,10 @@ func leavingBrokers(d *config.Desired, p *plans.Plan) (ids []state.BrokerID) {
 // configuration, so the function first looks at the sites of the plan's brokers. p can be nil.
 func siteOf(d *config.Desired, p *plans.Plan) func(rack string) string {
 	planned := map[string]string{}
-	for _, b := range cmp.Or(p, &plans.Plan{}).Brokers {
-		planned[b.Rack] = b.Site
+	if p != nil {
+		for _, b := range p.Brokers {
+			planned[b.Rack] = b.Site
+		}
 	}
 	return func(rack string) string { return cmp.Or(planned[rack], d.Sites.Of(rack)) }
 }

@@ -23,13 +23,14 @@ import (
 // load reads the configuration into ws.Loaded. It does not show the diagnostics.
 func (ws *workspace) load() {
 	o := ws.Options.Config
+	isPartial := o.Blocks != nil // See needOnly.
 	// Warnings about the cluster depend on broker and ignore_warning blocks, so try to load those as well. If
 	// that gives errors, load again without them.
-	if o.Blocks != nil {
+	if isPartial {
 		o.Blocks = append([]string{"broker", "ignore_warning"}, o.Blocks...)
 	}
 	ws.setLoaded(load(ws.Options.Dir, o))
-	if o.Blocks != nil && diag.HasErrors(ws.Loaded.Diagnostics) {
+	if isPartial && diag.HasErrors(ws.Loaded.Diagnostics) {
 		ws.setLoaded(load(ws.Options.Dir, ws.Options.Config))
 	}
 }
@@ -52,11 +53,12 @@ func (ws *workspace) needOnly(kinds ...string) {
 	ws.Options.Config.Blocks = append([]string{"cluster", "journal"}, kinds...)
 }
 
-// declarations returns as much of the configuration as can be read. A command that has called needOnly uses
-// it to diagnose the cluster. That is the whole configuration if it can be evaluated, and otherwise the
-// blocks that are already loaded. It shows no errors.
+// declarations returns the whole configuration if it can be evaluated, and otherwise the blocks that are already
+// loaded. It shows no errors. A command that has called needOnly uses the result to diagnose the cluster.
 func (ws *workspace) declarations() *config.Desired {
-	if whole := ws.Options.Config; ws.declared == nil && whole.Blocks != nil {
+	isPartial := ws.Options.Config.Blocks != nil
+	if isPartial && ws.declared == nil {
+		whole := ws.Options.Config
 		whole.Blocks = nil
 		ws.declared = load(ws.Options.Dir, whole).Desired
 	}

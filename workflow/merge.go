@@ -50,7 +50,7 @@ func (r *applyRun) applyMerge(ctx context.Context) (Applied, error) {
 	}
 	// The way to continue is -changed, so the result must not suggest -resume.
 	result.CanResume = false
-	if m.leavesOnlyKnown {
+	if m.isRestReported {
 		result.Reason += ". An earlier job has reported that, so it does not fail this one"
 	}
 	return Applied{Result: result, Unapplied: m.unappliedError(result), Notes: m.Notes, Unrecorded: unrecorded}, nil
@@ -67,7 +67,8 @@ func (r *applyRun) lock(ctx context.Context, commit string) (*journal.State, err
 	}
 	isFirstLock := err == nil && r.ws.topicLog != nil && recorded.Last.At.IsZero()
 	if isFirstLock {
-		r.ws.Client.AwaitAgreement(ctx, []string{offsetsTopic}) // The lock may have created it, and a drain must see it.
+		// Taking the lock may have created the offsets topic. The plan of a drain must include that topic's replicas.
+		r.ws.Client.AwaitAgreement(ctx, []string{offsetsTopic})
 	}
 	return recorded, err
 }
@@ -98,8 +99,8 @@ type mergeRun struct {
 	live *state.Snapshot
 	// isIdle means that the run has nothing to do. It then reads only the metadata.
 	isIdle bool
-	// leavesOnlyKnown is true if the run has postponed changes, and earlier jobs have already reported all of them.
-	leavesOnlyKnown bool
+	// isRestReported is true if the run has postponed changes, and earlier jobs have already reported all of them.
+	isRestReported bool
 }
 
 // planMerge plans the merged changes that are not applied yet. It takes the lock first, because the previous
@@ -172,7 +173,8 @@ func (m *mergeRun) metadataIfIdle(ctx context.Context, base merge.Versions) *sta
 	if m.options.Since != "" {
 		return nil // A run with -since lists all drift.
 	}
-	// Most changes show without the cluster. Only those of the rules for undeclared topics need its topics' names.
+	// Compare without the cluster first, which finds most changes and saves the read. Only a change of the rules for
+	// undeclared topics needs the names of the live topics.
 	if merge.HasChanges(base, m.history.Latest, &state.Snapshot{}) {
 		return nil
 	}
@@ -244,7 +246,7 @@ func (m *mergeRun) decide(ctx context.Context, base merge.Versions, seen observa
 	return p, nil
 }
 
-// blocksForMetadata returns a configuration without the blocks that cannot be judged from the cluster's metadata alone.
+// blocksForMetadata returns only those blocks of a configuration that can be planned from the cluster's metadata alone.
 func blocksForMetadata(d *config.Desired) config.Desired {
 	return config.Desired{
 		Cluster:         d.Cluster,
@@ -312,7 +314,7 @@ func (m *mergeRun) recordResult(ctx context.Context, result apply.Result, refuse
 	case result.Finished:
 		cursor = merge.Reopen(merge.Done(cursor), m.decision.Cursor.Open, result.Remainder)
 	case result.OnlyPostponed:
-		cursor, m.leavesOnlyKnown = merge.Postponed(cursor, result.Deferred)
+		cursor, m.isRestReported = merge.Postponed(cursor, result.Deferred)
 	default:
 		cursor = merge.Stopped(cursor, "its run has stopped: "+result.Reason, result.Failed...)
 	}
@@ -338,12 +340,12 @@ func (r *applyRun) recordResumedMerge(ctx context.Context, result apply.Result) 
 // run is complete.
 func (m *mergeRun) unappliedError(result apply.Result) error {
 	own := m.Notes.Own()
-	lines := own.Lines()
-	if len(lines) == 0 && (result.Finished || m.leavesOnlyKnown) {
+	if len(own) == 0 && (result.Finished || m.isRestReported) {
 		return nil
 	}
-	if result.Finished {
-		lines = nil // The result lists these changes.
+	var lines []string
+	if !result.Finished { // The result of a finished run already lists these changes.
+		lines = own.Lines()
 	}
 	const maxLines = 20
 	if len(lines) > maxLines {

@@ -140,24 +140,24 @@ func (seen *observation) readLive(ctx context.Context, ws *workspace, t *traffic
 	if err := ws.addNeededParts(ctx, snap, extra); err != nil {
 		return ReadError(ctx, err)
 	}
-	recorded, err := ws.Journal.Latest(ctx)
+	recorded, journalErr := ws.Journal.Latest(ctx)
 	if ctx.Err() != nil {
 		return diag.Interrupted()
 	}
-	if err != nil {
-		snap.AddUnread(state.NewUnread(state.PartJournal, "", err))
+	if journalErr != nil {
+		snap.AddUnread(state.NewUnread(state.PartJournal, "", journalErr))
 		seen.options.ConfigDiagnostics = append(seen.options.ConfigDiagnostics, diag.Diagnostic{
 			Severity: diag.SeverityWarning,
 			Code:     plans.JournalUnreadable,
 			Summary:  "Cannot read the journal",
-			Detail:   "ballast cannot recognize its own moves, and apply will refuse the plan: " + err.Error(),
-			Remedies: diag.RemediesOf(err),
+			Detail:   "ballast cannot recognize its own moves, and apply will refuse the plan: " + journalErr.Error(),
+			Remedies: diag.RemediesOf(journalErr),
 		})
 	}
 	seen.client, seen.live = ws.Client, snap
 	ws.noteJournalHealth(snap)
-	if err == nil && !extra.onlyEdits {
-		ws.readObstacles(ctx)
+	if journalErr == nil && !extra.onlyEdits {
+		ws.readPauseAndLock(ctx)
 	}
 	if !extra.onlyEdits {
 		seen.facts = ws.newFactReader(t, snap)

@@ -33,11 +33,11 @@ func (seen observation) refusalsOf(ctx context.Context, p *plans.Plan) (_ map[st
 	trial := trialOf(p)
 	refusals, noAnswer := seen.client.Refusals(ctx, trial)
 	maps.DeleteFunc(refusals, func(topic string, err error) bool {
-		return errors.Is(err, kerr.InvalidReplicaAssignment) && mustWait(seen.snapshot, p.ChangeOf(topic))
+		return errors.Is(err, kerr.InvalidReplicaAssignment) && isRefusalTemporary(seen.snapshot, p.ChangeOf(topic))
 	})
 	// A second trial without replica assignments shows whether the cluster only refuses the choice of brokers.
-	// The result only affects the advice.
-	withoutBrokers := refusals
+	// The result only affects the advice. On a hosted cluster, the first trial had no assignments either.
+	stillRefused := refusals
 	if len(refusals) > 0 && !p.Hosted() {
 		for i := range trial.Topics {
 			trial.Topics[i].Assignments = nil
@@ -45,12 +45,12 @@ func (seen observation) refusalsOf(ctx context.Context, p *plans.Plan) (_ map[st
 		for i := range trial.Partitions {
 			trial.Partitions[i].Assignments = nil
 		}
-		withoutBrokers, _ = seen.client.Refusals(ctx, trial)
+		stillRefused, _ = seen.client.Refusals(ctx, trial)
 	}
 	reasons := map[string]error{}
 	for topic, err := range refusals {
-		onlyBrokersRefused := withoutBrokers[topic] == nil
-		advice, remedies := refusalAdvice(p.ChangeOf(topic), onlyBrokersRefused)
+		onlyAssignmentRefused := stillRefused[topic] == nil
+		advice, remedies := refusalAdvice(p.ChangeOf(topic), onlyAssignmentRefused)
 		if errors.Is(err, kerr.TopicAlreadyExists) {
 			advice, remedies = existsUnseen, nil
 		}
@@ -79,8 +79,8 @@ func (seen observation) valueRefusalsOf(ctx context.Context, p *plans.Plan) (map
 }
 
 // refusalAdvice says what to do about a change that the brokers refuse.
-func refusalAdvice(change *plans.Change, onlyBrokersRefused bool) (string, []diag.Remedy) {
-	if onlyBrokersRefused {
+func refusalAdvice(change *plans.Change, onlyAssignmentRefused bool) (string, []diag.Remedy) {
+	if onlyAssignmentRefused {
 		return "They accept it without a choice of brokers.", []diag.Remedy{plans.HostedAdvice}
 	}
 	advice := "Correct the topic's block so that Kafka accepts it."
@@ -124,18 +124,17 @@ func newReplicaLists(change *plans.Change) (lists [][]state.BrokerID) {
 	return lists
 }
 
-// mustWait reports whether Kafka's refusal of the replicas of new partitions is temporary. That is the case
-// while one of their brokers is down or cordoned, or while their number of replicas differs from that of
-// partition 0.
-func mustWait(snap *state.Snapshot, change *plans.Change) bool {
-	first := snap.Partition(state.TopicPartition{Topic: change.Topic})
-	isClosed := func(id state.BrokerID) bool {
+// isRefusalTemporary reports whether Kafka will accept the replica lists of new partitions later. Kafka refuses a list
+// while one of its brokers is down or cordoned, or while its length differs from that of partition 0.
+func isRefusalTemporary(snap *state.Snapshot, change *plans.Change) bool {
+	first := snap.Partition(state.TopicPartition{Topic: change.Topic, Partition: 0})
+	refusesReplicas := func(id state.BrokerID) bool {
 		b := snap.Broker(id)
 		return b == nil || !b.Alive || b.Cordoned
 	}
 	return slices.ContainsFunc(newReplicaLists(change), func(list []state.BrokerID) bool {
 		hasOtherFactor := first != nil && len(list) != len(first.Replicas)
-		return slices.ContainsFunc(list, isClosed) || hasOtherFactor
+		return slices.ContainsFunc(list, refusesReplicas) || hasOtherFactor
 	})
 }
 

@@ -32,7 +32,7 @@ func TestWhenNewPartitionsOnlyHaveToWait(t *testing.T) {
 		"the topic is new":              {"b", []state.BrokerID{1, 2}, false},
 	} {
 		change := &plans.Change{Topic: test.topic, Assignments: []plans.Assignment{{Partition: 1, After: test.replicas}}}
-		if got := mustWait(snap, change); got != test.want {
+		if got := isRefusalTemporary(snap, change); got != test.want {
 			t.Errorf("%s: got %t, want %v", name, got, test.want)
 		}
 	}

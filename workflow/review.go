@@ -108,20 +108,22 @@ func (r *review) plan(ctx context.Context, base string) (Planned, error) {
 // first applies the missing merges to the observation.
 func (r *review) planWith(ctx context.Context, seen *observation, isBehind bool) *plans.Plan {
 	observed := seen.snapshot
-	asObserved := func(d *config.Desired, scope plans.Scope) *plans.Plan {
+	planFromObserved := func(d *config.Desired, scope plans.Scope) *plans.Plan {
 		return planner.Make(d, observed, planner.Options{Scope: scope})
 	}
-	asSeen := func(d *config.Desired, scope plans.Scope) *plans.Plan { return seen.plan(ctx, d, scope) }
 	r.request.Live = observed
+	caughtUp := observed
 	if isBehind {
-		seen.snapshot = r.request.CatchUp(asObserved)
+		caughtUp = r.request.CatchUp(planFromObserved)
 	}
-	if seen.snapshot == observed { // There was nothing to catch up with.
-		return r.request.Review(asSeen)
+	seen.snapshot = caughtUp
+	planFromCaughtUp := func(d *config.Desired, scope plans.Scope) *plans.Plan { return seen.plan(ctx, d, scope) }
+	if caughtUp == observed { // There was nothing to catch up with.
+		return r.request.Review(planFromCaughtUp)
 	}
-	// The brokers cannot validate requests that build on changes which they do not have yet.
+	// Turn off the validation by the brokers. They would refuse requests that build on changes which they lack.
 	seen.client = nil
-	return r.request.ReviewAfterJob(seen.snapshot, asSeen, asObserved)
+	return r.request.ReviewAfterJob(caughtUp, planFromCaughtUp, planFromObserved)
 }
 
 // resolve returns the commit to compare with, which is the common ancestor of base and the head. If base has
@@ -145,8 +147,8 @@ func (r *review) resolve(ctx context.Context, base string) (string, error) {
 func (r *review) awaitsFirstSnapshot() bool {
 	base := r.request.Target
 	isBroken := len(merge.SharedErrors(base.Loaded)) > 0
-	isNew := isBroken || base.IsEmpty() || base.Desired.Cluster.Name != r.ws.Loaded.Desired.Cluster.Name
-	return isNew && r.isSnapshotMissing()
+	cannotTakeSnapshots := isBroken || base.IsEmpty() || base.Desired.Cluster.Name != r.ws.Loaded.Desired.Cluster.Name
+	return cannotTakeSnapshots && r.isSnapshotMissing()
 }
 
 // isSnapshotMissing reports whether -snapshot names a file that does not exist, or that has another cluster id.
@@ -174,6 +176,7 @@ func (r *review) checkClusterID(baseCommit string) {
 		return // checkLabel refuses the snapshot.
 	}
 	isBaseReadable := base.Desired != nil
+	// If the base has a block with this label, but is empty for this cluster, that block has another cluster_id.
 	replacesCluster := isBaseReadable && base.IsEmpty() && slices.Contains(base.Clusters, own.Label)
 	baseLacksID := isBaseReadable && !base.IsEmpty() && base.Desired.Identity().ID == ""
 	switch {
@@ -193,9 +196,10 @@ func (r *review) checkClusterID(baseCommit string) {
 	}
 }
 
-// planAfterFailedRead ends a review that could not read its cluster or its snapshot. If the pull request
-// changes nothing on this cluster, the review passes. So an outage of one cluster does not block pull
-// requests for other clusters. So does the review of a new cluster, which need not be running yet.
+// planAfterFailedRead ends a review that could not read its cluster or its snapshot. The review still passes in
+// two cases:
+//   - The pull request adds this cluster, which need not be running yet.
+//   - It changes nothing on this cluster. So an outage of one cluster does not block pull requests for the others.
 func (r *review) planAfterFailedRead(ctx context.Context, failure error) (Planned, error) {
 	cause := diag.FromError(failure, "")
 	code := cause.Code
@@ -227,13 +231,18 @@ func (r *review) addsConfiguration(ctx context.Context) bool {
 	return err == nil && dir == base.Dir
 }
 
-// changesNothing reports whether a review is known to have no change that the cluster's state could affect. The cluster
-// block can change, so that a pull request can correct the address of an unreachable cluster. Comparing only the
-// changed keys is not enough, because rules for undeclared topics have keys only for live topics.
+// changesNothing reports whether a pull request is known to change nothing but cluster blocks. Those do not count, so
+// that a pull request can correct the address of an unreachable cluster.
+//
+// It compares the declarations instead of the review's changed keys. Without the live topics, a changed rule for
+// undeclared topics would have no key.
 func (r *review) changesNothing(p *plans.Plan) bool {
 	base := r.request.Target.Desired
-	needsState := func(b config.BlockChange) bool { return !strings.HasPrefix(b.Block, "cluster ") }
-	return base != nil && base.DeclaresSameAs(r.request.Head.Desired) && !slices.ContainsFunc(p.Review.Blocks, needsState)
+	if base == nil || !base.DeclaresSameAs(r.request.Head.Desired) {
+		return false
+	}
+	isOtherThanCluster := func(b config.BlockChange) bool { return !strings.HasPrefix(b.Block, "cluster ") }
+	return !slices.ContainsFunc(p.Review.Blocks, isOtherThanCluster)
 }
 
 // planWithoutCluster returns a plan that only lists the changed settings.
@@ -312,8 +321,8 @@ func (r *review) readBase(ctx context.Context, lastApplied []state.AppliedCommit
 	return err
 }
 
-// canBeBase reports whether a review can compare the head with a version. A version without the configuration is a
-// base only for a new configuration, of which no commit was applied.
+// canBeBase reports whether a review can compare the head with a version. An empty version is usable only if the
+// configuration is new, which means that no commit was applied yet.
 func canBeBase(v *merge.Version, lastApplied []state.AppliedCommit) bool {
 	if len(merge.SharedErrors(v.Loaded)) > 0 {
 		return false

@@ -36,32 +36,31 @@ func (m *mergeRun) continueInOtherHistory(ctx context.Context, c journal.Cursor,
 			"Nothing was applied, because %v. If this is a rerun of an old job, you can ignore this error.\n%s",
 			why, advice)
 	}
-	// Do not suggest the commit with the same files if the head has a later applied commit. In that case, the
-	// files are the same only because of a revert that the head lacks. Continuing from there would apply the
-	// reverted change again.
-	same := byTree[c.Trees[c.Commit]]
-	left := m.lastCommitLeft(ctx, c)
-	isOldJob := left == h.Head
-	canContinueFromSame := same != "" && !isOldJob && !h.Precedes(ctx, same, left)
+	sameFiles := byTree[c.Trees[c.Commit]] // This commit of the head's history has the files that were applied last.
+	lastShared := m.lastSharedCommit(ctx, c)
+	isOldJob := lastShared == h.Head
+	// sameFiles must not be older than lastShared. Suppose that jobs have applied A, B and a revert of B, and a force
+	// push then drops the revert. A has the files that were applied last, but continuing from A would apply B again.
+	canContinueFromSame := sameFiles != "" && !isOldJob && !h.Precedes(ctx, sameFiles, lastShared)
 	switch {
 	case canContinueFromSame:
 		return c, stop("After a force push or a move to this repository, " +
-			"continue from the commit that has the same files:\n  " + m.suggestSince(same))
+			"continue from the commit that has the same files:\n  " + m.suggestSince(sameFiles))
 	case isOtherRepository:
 		return c, m.labelIsTaken(fmt.Sprintf("another repository, whose first commit is %.12s", c.FirstCommit))
 	case !isInPlace && !h.IsOlderThan(ctx, c.Commit):
 		return c, m.labelIsTaken("the directory " + phrase.Quote(c.Dir))
-	case left != "":
+	case lastShared != "":
 		return c, stop("After a force push, continue from the last applied commit that is left. " +
 			"The changes of dropped commits stay in the cluster. " +
 			"Those of rewritten commits can be repeated, although somebody has undone them by hand:\n  " +
-			m.suggestSince(left))
+			m.suggestSince(lastShared))
 	}
 	return c, stop("After a force push, " + m.adviseFreshStart())
 }
 
-// lastCommitLeft returns the latest common ancestor of the head and an applied commit, or "".
-func (m *mergeRun) lastCommitLeft(ctx context.Context, c journal.Cursor) string {
+// lastSharedCommit returns the latest common ancestor of the head and an applied commit, or "".
+func (m *mergeRun) lastSharedCommit(ctx context.Context, c journal.Cursor) string {
 	for _, applied := range slices.Concat([]string{c.Commit}, c.Earlier) {
 		if common, err := m.history.CommonAncestor(ctx, applied); err == nil {
 			return common
@@ -93,7 +92,8 @@ func (m *mergeRun) moveCursor(ctx context.Context, c journal.Cursor) (_ journal.
 	hasSameFiles = byTree[c.Trees[c.Commit]] == since
 	if hasSameFiles {
 		// c.Commit is kept, so it ends up in c.Earlier. A job in the old repository then sees that it is behind.
-		c.Dir, c.FirstCommit = m.history.Dir, ""
+		c.Dir = m.history.Dir
+		c.FirstCommit = "" // lockCursor fills in the first commit of this repository.
 	}
 	return c, hasSameFiles, err
 }

@@ -26,7 +26,8 @@ func (in Invocation) Complete(r diag.Remedy) diag.Remedy {
 		if r.Declare != "" {
 			r = ws.declarations().FitRemedy(r)
 		}
-		r = ws.pastObstacles(ws.fitToUnfinishedPlan(r))
+		r = ws.fitToUnfinishedPlan(r)
+		r = ws.fitToJournal(r)
 		isLive := ws.Client != nil && ws.Options.Sandbox == ""
 		if at := slices.Index(r.Command, phrase.AnyBootstrap); at >= 0 && isLive {
 			r.Command = slices.Clone(r.Command)
@@ -43,9 +44,9 @@ func (ws *workspace) noteJournalHealth(s *state.Snapshot) {
 	ws.isJournalDown = s != nil && kafka.IsLogUnwritable(s, ws.Loaded.Desired.Journal.Topic)
 }
 
-// readObstacles reads the pause and the lock, for a command that does not need them otherwise. A failed read only
-// makes the advice less exact.
-func (ws *workspace) readObstacles(ctx context.Context) {
+// readPauseAndLock reads the pause and the lock, for a command that needs them only to complete its remedies. The
+// Journal remembers the results. A failed read only makes the advice less exact.
+func (ws *workspace) readPauseAndLock(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, 3*time.Second)
 	defer cancel()
 	if ws.Journal == nil {
@@ -59,9 +60,9 @@ func (ws *workspace) readObstacles(ctx context.Context) {
 	}
 }
 
-// pastObstacles changes the command of a repair so that it works despite an unavailable journal, a held lock
+// fitToJournal changes the command of a repair so that it works despite an unavailable journal, a held lock
 // or a pause. Other remedies get a note that says what to wait for.
-func (ws *workspace) pastObstacles(r diag.Remedy) diag.Remedy {
+func (ws *workspace) fitToJournal(r diag.Remedy) diag.Remedy {
 	name := r.Command.Name()
 	waitsForLock := slices.Contains([]string{"apply", "elect", "throttle", "unpause"}, name)
 	needsJournal := waitsForLock || name == "pause" || name == "cancel"
@@ -71,10 +72,11 @@ func (ws *workspace) pastObstacles(r diag.Remedy) diag.Remedy {
 	isDown := ws.topicLog != nil && ws.isJournalDown
 	isLocked := waitsForLock && ws.Journal.WasHeldByAnother()
 	isPaused := name == "apply" && ws.Journal.PauseAt(time.Now()) != nil
+	needsNoEdit := r.Declare == ""
 	switch {
 	case r.Repairs && isDown:
 		return ws.withLocalJournal(r)
-	case r.Repairs && isLocked && r.Declare == "" && ws.isInUnfinishedPlan(r.Command.Targets()):
+	case r.Repairs && isLocked && needsNoEdit && ws.unfinishedPlanDrains(r.Command.Targets()):
 		return diag.Remedy{Notes: []string{"The running apply rebuilds these replicas."}}
 	case r.Repairs && isLocked:
 		r.First, r.Command = phrase.PauseCommand, r.Command.With("-ignore-pause")
@@ -113,8 +115,8 @@ func (ws *workspace) lastUnfinishedPlan() *plans.Plan {
 	return p
 }
 
-// isInUnfinishedPlan reports whether the unfinished apply empties all of the brokers with the given addresses.
-func (ws *workspace) isInUnfinishedPlan(brokers []string) bool {
+// unfinishedPlanDrains reports whether the unfinished apply empties all of the brokers with the given addresses.
+func (ws *workspace) unfinishedPlanDrains(brokers []string) bool {
 	p := ws.lastUnfinishedPlan()
 	if p == nil {
 		return false
@@ -168,10 +170,10 @@ func isWithdrawn(d *config.Desired, p *plans.Plan) bool {
 		if id, isBroker := address.Broker(); isBroker {
 			b := d.DeclaredBroker(id)
 			asksForOtherWork := b.NoLeaders || b.Leads || b.Undrain || len(b.LogDirs) > 0
-			isEmptied := b.Drain || b.Dead
-			// Unless its block explains the work in another way, the plan's work for a broker is to empty it.
-			needsEmptying := !asksForOtherWork || slices.Contains(p.Drains(), address)
-			if needsEmptying && !isEmptied {
+			asksToEmpty := b.Drain || b.Dead
+			// If the broker's block asks for no other work, the plan's work must have come from a drain or a rebuild.
+			planEmpties := !asksForOtherWork || slices.Contains(p.Drains(), address)
+			if planEmpties && !asksToEmpty {
 				return true
 			}
 		}
@@ -182,12 +184,15 @@ func isWithdrawn(d *config.Desired, p *plans.Plan) bool {
 // deadBrokersInTheWay returns the dead brokers that block a plan. A move waits if it keeps a replica on one of them.
 func deadBrokersInTheWay(d *config.Desired, p *plans.Plan) (dead []state.BrokerID) {
 	for _, b := range d.Brokers {
-		keepsIt := func(a plans.Assignment) bool {
-			return a.Copies() > 0 && slices.Contains(a.Before, b.ID) && slices.Contains(a.After, b.ID)
+		if !b.Dead || slices.Contains(p.Drains(), plans.BrokerAddress(b.ID)) {
+			continue
 		}
-		isLeftOut := b.Dead && !slices.Contains(p.Drains(), plans.BrokerAddress(b.ID))
-		waitsForIt := func(c plans.Change) bool { return slices.ContainsFunc(c.Assignments, keepsIt) }
-		if isLeftOut && slices.ContainsFunc(p.Changes, waitsForIt) {
+		isBlockedMove := func(a plans.Assignment) bool {
+			keepsDeadReplica := slices.Contains(a.Before, b.ID) && slices.Contains(a.After, b.ID)
+			return keepsDeadReplica && a.Copies() > 0
+		}
+		hasBlockedMove := func(c plans.Change) bool { return slices.ContainsFunc(c.Assignments, isBlockedMove) }
+		if slices.ContainsFunc(p.Changes, hasBlockedMove) {
 			dead = append(dead, b.ID)
 		}
 	}

@@ -57,17 +57,19 @@ func (in Invocation) SuggestApplyOf(file string) string {
 // hides the values of variables that can be secret.
 func (in Invocation) inheritedFlags(command string) (words []string) {
 	o := &in.Options
+	canInherit := func(flag, value string) bool { return value != "" && o.hasFlag(command, flag) }
 	inherit := func(flag, value string) {
-		if value != "" && o.hasFlag(command, flag) {
+		if canInherit(flag, value) {
 			words = append(words, "-"+flag, value)
 		}
 	}
 	inherit("cluster", o.Config.Cluster)
-	beforeSource := len(words)
 	// After a rehearsal, a suggested apply is a rehearsal, too, and a suggested plan reads the same snapshot.
-	inherit("sandbox", o.Sandbox)
-	inherit("snapshot", cmp.Or(o.Snapshot, o.Sandbox))
-	if isLive := len(words) == beforeSource; isLive {
+	snapshot := cmp.Or(o.Snapshot, o.Sandbox)
+	if canInherit("sandbox", o.Sandbox) || canInherit("snapshot", snapshot) {
+		inherit("sandbox", o.Sandbox)
+		inherit("snapshot", snapshot)
+	} else {
 		inherit("bootstrap", strings.Join(o.Connect.Bootstrap, ","))
 		inherit("command-config", o.Connect.CommandConfig)
 		inherit("local-journal", o.LocalJournal)

@@ -38,7 +38,7 @@ func leaveOutTeams(
 		p.Errored = true
 		return p
 	}
-	for _, team := range s.teams {
+	for _, team := range s.leftOut {
 		errs := lists.Filter(s.errors, func(d diag.Diagnostic) bool { return s.teamOf(d) == team })
 		rest.LeaveOut(plans.Key{Address: plans.TeamAddress(team)}, "it has errors", errs...)
 	}
@@ -69,9 +69,9 @@ type teamFilter struct {
 	desired    *config.Desired
 	objections objectionsFunc
 
-	// teams has the sorted names of the teams that are left out, and the field errors has the reasons.
-	teams  []string
-	errors []diag.Diagnostic
+	// leftOut has the sorted names of the teams that are left out, and the field errors has the reasons.
+	leftOut []string
+	errors  []diag.Diagnostic
 }
 
 // separate leaves out the teams that have errors and plans again, until it gets a plan without errors. It
@@ -87,14 +87,14 @@ func (s *teamFilter) separate(ctx context.Context, p *plans.Plan) *plans.Plan {
 			return nil
 		}
 		s.errors = append(s.errors, blamed...)
-		s.teams = lists.SortedUnique(lists.Map(s.errors, s.teamOf))
+		s.leftOut = lists.SortedUnique(lists.Map(s.errors, s.teamOf))
 		options := &s.seen.options
 		options.ConfigDiagnostics = lists.Filter(options.ConfigDiagnostics, func(d diag.Diagnostic) bool {
-			return !slices.Contains(s.teams, s.teamOf(d))
+			return !slices.Contains(s.leftOut, s.teamOf(d))
 		})
-		p = s.seen.plan(ctx, s.desired.WithoutTeams(s.teams), plans.Scope{})
+		p = s.seen.plan(ctx, s.desired.WithoutTeams(s.leftOut), plans.Scope{})
 	}
-	if len(s.teams) == 0 {
+	if len(s.leftOut) == 0 {
 		return nil
 	}
 	return p
@@ -112,7 +112,7 @@ func (s *teamFilter) teamOf(d diag.Diagnostic) string {
 
 // isIncluded reports whether a team is still in the plan. It returns false for "".
 func (s *teamFilter) isIncluded(team string) bool {
-	return team != "" && !slices.Contains(s.teams, team)
+	return team != "" && !slices.Contains(s.leftOut, team)
 }
 
 // workByTeam returns one list of addresses for each team that is still in the plan. The list has the addresses
@@ -167,15 +167,16 @@ func (s *teamFilter) planOnly(ctx context.Context, addresses []plans.Address) *p
 func (s *teamFilter) earlyRevocations(rest *plans.Plan) (errs []diag.Diagnostic) {
 	_, revocations := plans.ChangedACLs(rest.Access)
 	for _, a := range s.desired.Access(s.seen.snapshot.ACLs()) {
-		if !slices.Contains(s.teams, a.Team) {
+		if !slices.Contains(s.leftOut, a.Team) {
 			continue
 		}
-		leftOut := slices.Concat(
+		unapplied := slices.Concat(
 			lists.Map(a.Missing(), func(acl state.ACL) plans.ACLChange { return plans.ACLChange{ACL: acl} }),
 			lists.Map(a.Surplus(), func(acl state.ACL) plans.ACLChange { return plans.ACLChange{ACL: acl, Revokes: true} }),
 		)
 		for _, revoked := range revocations {
-			if slices.ContainsFunc(leftOut, plans.ACLChange{ACL: revoked, Revokes: true}.Needs) {
+			revocation := plans.ACLChange{ACL: revoked, Revokes: true}
+			if slices.ContainsFunc(unapplied, revocation.Needs) {
 				errs = append(errs, revocationWaits(revoked, a.Team))
 			}
 		}

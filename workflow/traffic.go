@@ -47,8 +47,10 @@ type trafficMeter struct {
 	// isWanted selects the topics to read. If it is nil, all are read.
 	isWanted func(*state.Topic) bool
 
-	// earlier is the reading at the start of the window. If window is 0, it caches the mean rates of the last
-	// day instead.
+	// dayRates is the last snapshot for which the mean rates of the last day were measured. It serves as a cache.
+	dayRates *state.Snapshot
+
+	// earlier is the reading at the start of the window.
 	earlier *state.Snapshot
 	// next is a newer reading. Once it is one window old, it replaces the field earlier.
 	next *state.Snapshot
@@ -67,13 +69,14 @@ const (
 func (ws *workspace) trafficMeter(byDefault bool) (*trafficMeter, error) {
 	text := ws.Options.Traffic
 	t := &trafficMeter{reporter: ws.Options.Reporter, sampleInterval: ws.Options.SampleInterval}
-	t.isOn = text != NoTraffic
-	if text == "" {
+	switch text {
+	case "":
 		t.isOn = byDefault
-	}
-	if text == "" || text == NoTraffic {
+		return t, nil
+	case NoTraffic:
 		return t, nil
 	}
+	t.isOn = true
 	if text != DayTraffic {
 		window, err := units.ParseDuration(text)
 		if err != nil || window < minTrafficWindow || window > maxTrafficWindow {
@@ -109,20 +112,20 @@ func (t *trafficMeter) addLastDay(ctx context.Context, client *kafka.Client, sna
 	if len(snap.BrokersLowOnSpace()) > 0 {
 		lifetime = currentRatesLifetime
 	}
-	if t.earlier != nil && snap.TakenAt.Sub(t.earlier.TakenAt) < lifetime {
-		snap.CopyTraffic(t.earlier)
+	if t.dayRates != nil && snap.TakenAt.Sub(t.dayRates.TakenAt) < lifetime {
+		snap.CopyTraffic(t.dayRates)
 		return nil
 	}
 	const withGroups = true
 	err := t.measureLastDay(ctx, client, snap, withGroups)
 	// Incomplete rates are not cached, so that the next reading tries again.
 	if err == nil && !snap.IsUnread(state.TrafficParts...) {
-		t.earlier = snap
+		t.dayRates = snap
 	}
 	return err
 }
 
-// measureLastDay is like addLastDay, but has no cache. Without the groups, read rates stay unknown.
+// measureLastDay is like addLastDay, but has no cache. Without the groups, the consumers' rates stay unknown.
 func (t *trafficMeter) measureLastDay(
 	ctx context.Context, client *kafka.Client, snap *state.Snapshot, withGroups bool,
 ) error {

@@ -48,9 +48,10 @@ func readSkipped(ctx context.Context, h *git.History, j *journal.Journal, base m
 		stop(diag.Fail("This job has given its lock to "+phrase.Safe(by.String()),
 			"Nothing was applied. The next job applies the merged changes."))
 	})
-	// An unreviewed commit can be very slow to evaluate. The limit grows with the work for the base and the head.
-	const timesOwnWork, minWork = 30, 10
-	limit := timesOwnWork*h.Cache.Work() + minWork
+	// An unreviewed commit can be very slow to evaluate. So limit the work, relative to what the base and the head cost.
+	const workFactor, extraWork = 30, 10
+	workForBaseAndHead := h.Cache.Work()
+	limit := workFactor*workForBaseAndHead + extraWork
 	canContinue := func() bool { return reading.Err() == nil && h.Cache.Work() < limit }
 	skipped, err := merge.ReadSkipped(base, commits, h.Latest, read, canContinue)
 	if ctx.Err() != nil {
@@ -88,7 +89,9 @@ func (ws *workspace) assessOpenChanges(
 	if len(m.Base) == 0 {
 		return nil, cmp.Or(err, fmt.Errorf("the configuration of commit %.12s cannot be read", cursor.Commit))
 	}
-	if seen.client != nil { // A change can remove the last block of a kind of values.
+	if seen.client != nil {
+		// The snapshot has only the kinds of values that the head declares. Read all kinds, because an open change can
+		// have removed the last block of a kind, such as the last quota.
 		m.Live.Unread = slices.Clone(m.Live.Unread)
 		if err := seen.client.AddValues(ctx, m.Live, state.ValueKinds); err != nil {
 			return nil, err
@@ -100,7 +103,9 @@ func (ws *workspace) assessOpenChanges(
 		InheritedCopies: seen.options.InheritedCopies,
 	})
 	for i := range open {
-		if len(merged) > 0 && open[i].Opened.Equal(m.Now) { // No job has seen the change.
+		// Assess dates a change that no job has seen at m.Now. The oldest unapplied commit is a better estimate.
+		isUnseen := open[i].Opened.Equal(m.Now)
+		if isUnseen && len(merged) > 0 {
 			open[i].Opened = merged[0].At
 		}
 	}
@@ -121,10 +126,10 @@ func (ws *workspace) checkoutApartFrom(ctx context.Context, applied string) *git
 }
 
 // checkCheckout warns if the checkout lacks the last applied commit, because the plan can then undo merges.
-// If nobody confirms the plan, it returns an error instead. A shallow clone gets only the warning, because
-// its history is incomplete. A plan that targets only brokers is never refused, because it changes no team's
-// settings, and can be urgent.
-func (r *applyRun) checkCheckout(ctx context.Context, isConfirmed bool) error {
+// If no person attends the run, it returns an error instead. Two cases get only the warning even then:
+//   - a shallow clone, because its history is incomplete
+//   - a plan that targets only brokers, because it changes no team's settings, and can be urgent
+func (r *applyRun) checkCheckout(ctx context.Context, isAttended bool) error {
 	if r.rehearsal != nil || r.request.Changed || r.ws.Journal == nil {
 		return nil
 	}
@@ -150,7 +155,7 @@ func (r *applyRun) checkCheckout(ctx context.Context, isConfirmed bool) error {
 	case checkout.IsShallow(ctx):
 		d.Summary = "This shallow clone may lack commit " + commit + ", which was applied last"
 		d.Detail += " --unshallow"
-	case !isConfirmed && !onlyBrokers:
+	case !isAttended && !onlyBrokers:
 		return diag.Fail(d.Summary,
 			"Nothing was applied. %s\nTo apply these files anyway, run the command again without -auto-approve.",
 			d.Detail)

@@ -72,6 +72,7 @@ func (v *Validation) check(loads []*config.Loaded) {
 		}
 	}
 	v.Diagnostics = found.Sorted()
+	// A diagnostic names its clusters only if some clusters do not have it.
 	for i, d := range v.Diagnostics {
 		if clusters := clustersOf[d.Key()]; len(clusters) < len(loads) {
 			v.Diagnostics[i].Clusters = clusters
@@ -101,14 +102,16 @@ func topFolderOf(dir string) (top, team string) {
 	if info, err := os.Stat(dir); err != nil || !info.IsDir() {
 		return dir, ""
 	}
-	// Walk up from dir. In each round, top is the relative path of the directory two levels above the folder team.
+	// Walk up from dir, and test whether each folder is TOP/teams/TEAM. top is built from dir, so it can be relative.
 	top = filepath.Join(dir, "..", "..")
 	for folder != filepath.Dir(folder) {
 		team = filepath.Base(folder)
-		folder = filepath.Dir(folder)
-		if filepath.Base(folder) == "teams" && files.HasConfiguration(top) && !isIndependent(dir, top, team) {
+		parent := filepath.Dir(folder)
+		isInTeamsFolder := filepath.Base(parent) == "teams" && files.HasConfiguration(top)
+		if isInTeamsFolder && !isIndependent(dir, top, team) {
 			return top, team
 		}
+		folder = parent
 		top = filepath.Join(top, "..")
 	}
 	return dir, ""

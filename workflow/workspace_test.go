@@ -126,7 +126,7 @@ func TestOnlyAFailedConnectionCountsAsUnreachable(t *testing.T) {
 		noAnswer(state.CauseTimeout): "Cannot read the cluster",
 		diag.Fail("Explained", "no"): "Explained",
 	} {
-		summary, isTemporary := checkObstacle(nil, ReadError(t.Context(), err))
+		summary, isTemporary := failureOfCheck(nil, ReadError(t.Context(), err))
 		if summary != want || isTemporary != strings.Contains(want, "connect") {
 			t.Errorf("%v: got %q, temporary: %t; want %q, and temporary only for a failed connection", err, summary, isTemporary, want)
 		}

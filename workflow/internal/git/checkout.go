@@ -58,16 +58,18 @@ func findRoot(dir string) (root, below string) {
 	if err != nil {
 		return "", ""
 	}
-	for below = "."; root != ""; {
+	below = "."
+	for {
 		if _, err := os.Stat(filepath.Join(root, ".git")); err == nil {
 			return root, below
 		}
-		if root == filepath.Dir(root) {
-			break
+		parent := filepath.Dir(root)
+		if parent == root {
+			return "", ""
 		}
-		root, below = filepath.Dir(root), path.Join(filepath.Base(root), below)
+		below = path.Join(filepath.Base(root), below)
+		root = parent
 	}
-	return "", ""
 }
 
 func realPath(name string) (string, error) {
@@ -123,10 +125,12 @@ func (c *Checkout) entries(ctx context.Context, args ...string) ([]string, error
 func (c *Checkout) Uncommitted(ctx context.Context) (changed []string, err error) {
 	entries, err := c.entries(ctx,
 		"status", "--porcelain", "-z", "--no-renames", "--untracked-files=all", "--ignored", "--", c.Dir)
-	for _, entry := range entries {
-		code, name := entry[:2], entry[len("?? "):]
-		isTracked := code != "??" && code != "!!"
-		if isTracked || (path.Ext(name) == ".hcl" && !isHidden(strings.TrimPrefix(name, c.Dir+"/"))) {
+	const untracked, ignored = "??", "!!"
+	for _, entry := range entries { // Each entry has a code of two characters, a space and a path.
+		code, name := entry[:2], entry[3:]
+		isTracked := code != untracked && code != ignored
+		isConfiguration := path.Ext(name) == ".hcl" && !isHidden(strings.TrimPrefix(name, c.Dir+"/"))
+		if isTracked || isConfiguration {
 			changed = append(changed, name)
 		}
 	}
@@ -155,7 +159,7 @@ func (c *Checkout) Resolve(ctx context.Context, name string) (string, error) {
 // CommonAncestor returns the latest commit that both the head and another commit contain. The error wraps
 // merge.ErrUnusableCommit if the repository has no such commit.
 func (c *Checkout) CommonAncestor(ctx context.Context, commit string) (string, error) {
-	if !commitID.MatchString(commit) {
+	if !objectID.MatchString(commit) {
 		return "", merge.Unusable("%q is not a commit", commit)
 	}
 	ancestor, err := c.text(ctx, "merge-base", commit, c.Head)
@@ -192,8 +196,9 @@ func (c *Checkout) CommitsByTree(ctx context.Context, newest string) (map[string
 	// git answers each name with one line, which is the id, or says that the directory is missing.
 	answers, err := c.runWith(ctx, strings.NewReader(names.String()), "cat-file", "--batch-check=%(objectname)")
 	byTree := map[string]string{}
-	for i, id := range slices.Backward(strings.Split(string(answers), "\n")) {
-		if i < len(commits) && commitID.MatchString(id) {
+	for i, id := range strings.Split(string(answers), "\n") {
+		isTreeID := i < len(commits) && objectID.MatchString(id)
+		if isTreeID && byTree[id] == "" { // The newest commit comes first.
 			byTree[id] = commits[i]
 		}
 	}
@@ -210,8 +215,8 @@ type Merged struct {
 // MergedSince returns the commits of the head's branch after an ancestor, the oldest first. It leaves out
 // those that change none of the given directories. It fails as CheckAncestor does, and if git fails.
 //
-// At a merge commit, MergedSince follows the first of the parents that contains the ancestor. That is the
-// second parent if the branch was merged into an older branch, and then fast-forwarded.
+// At a merge commit, MergedSince follows the first of the parents that contains the ancestor. That can be the
+// second parent: for example, if main was merged into an older branch, and then fast-forwarded to that merge.
 func (c *Checkout) MergedSince(ctx context.Context, ancestor string, dirs ...string) (merged []Merged, err error) {
 	if ancestor == c.Head {
 		return nil, nil
@@ -263,7 +268,8 @@ func (c *Checkout) branchSince(ctx context.Context, ancestor string) (string, ma
 	return pairs.String(), times, nil
 }
 
-var commitID = regexp.MustCompile(`^([0-9a-f]{40}|[0-9a-f]{64})$`)
+// objectID matches the full id of a commit or a tree, as SHA-1 or SHA-256.
+var objectID = regexp.MustCompile(`^([0-9a-f]{40}|[0-9a-f]{64})$`)
 
 // CheckAncestor returns nil if a commit is the head or one of its ancestors. Otherwise the error wraps
 // merge.ErrUnusableCommit, except in a shallow checkout, where fetching more history could help. The commit
@@ -272,7 +278,7 @@ func (c *Checkout) CheckAncestor(ctx context.Context, commit string) error {
 	switch {
 	case commit == c.Head:
 		return nil
-	case !commitID.MatchString(commit):
+	case !objectID.MatchString(commit):
 		return merge.Unusable("%q is not a commit", commit)
 	case c.isAncestor(ctx, commit, c.Head):
 		return nil
@@ -293,7 +299,8 @@ func (c *Checkout) IsOlderThan(ctx context.Context, commit string) bool {
 
 // Precedes reports whether a commit is an ancestor of another, and not that commit itself. Both can be untrusted input.
 func (c *Checkout) Precedes(ctx context.Context, older, newer string) bool {
-	return older != newer && commitID.MatchString(older) && commitID.MatchString(newer) && c.isAncestor(ctx, older, newer)
+	areIDs := objectID.MatchString(older) && objectID.MatchString(newer)
+	return areIDs && older != newer && c.isAncestor(ctx, older, newer)
 }
 
 func (c *Checkout) isAncestor(ctx context.Context, older, newer string) bool {

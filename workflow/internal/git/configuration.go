@@ -88,15 +88,18 @@ func (h *History) HasMoved(ctx context.Context, commit, dir string) (bool, error
 func (h *History) EarlierLabel(ctx context.Context, commit, dir string) (label string, found bool, err error) {
 	head, own := h.Latest.Desired.Identities, h.Latest.Desired.Identity()
 	before, err := h.clusters(ctx, commit, h.Dir)
-	was, wasHere := head.Match(own, before)
+	here, wasHere := head.Match(own, before)
 	if err != nil || dir == h.Dir {
-		return was.Label, wasHere, err
+		return here.Label, wasHere, err
 	}
 	removed, err := h.removedClusters(ctx, commit, dir)
-	was, found = head.Match(own, removed)
-	// Two directories can manage one cluster. Deleting one of them must not count as a move to the other.
-	isRenamed := own.ID != "" && was.ID == own.ID && !wasHere
-	return was.Label, found && (was.Label == own.Label || isRenamed), err
+	there, hasLeft := head.Match(own, removed)
+	keepsLabel := there.Label == own.Label
+	keepsID := own.ID != "" && there.ID == own.ID
+	// Two directories can manage one cluster under different labels. Deleting one of them must not count as a move to
+	// the other. So the id proves nothing if the head's directory already had the cluster.
+	isSameBlock := keepsLabel || (keepsID && !wasHere)
+	return there.Label, hasLeft && isSameBlock, err
 }
 
 // removedClusters returns the cluster blocks that a directory has in a commit, but not in the head.
@@ -146,32 +149,32 @@ func (h *History) Find(ctx context.Context, commit, lastApplied string) (dir str
 	if err != nil {
 		return h.Dir, err
 	}
-	// With several clusters, this one's block can have come from elsewhere although the directory had files.
+	// If the directory already had files, a single cluster has not moved. One of several clusters can still have moved in.
 	if !files.isEmpty() && len(h.Latest.Clusters) <= 1 {
 		return h.Dir, nil
 	}
 	if _, found, err := h.EarlierLabel(ctx, commit, h.Dir); err != nil || found {
 		return h.Dir, err
 	}
-	same, others, err := h.earlierDirs(ctx, commit)
+	matching, possible, err := h.earlierDirs(ctx, commit)
 	switch {
 	case err != nil:
 		return "", err
-	case len(same) == 1 && h.Latest.Desired.Cluster.Name != "":
-		return same[0], nil
-	case len(same)+len(others) > 0:
+	case len(matching) == 1 && h.Latest.Desired.Cluster.Name != "":
+		return matching[0], nil
+	case len(matching)+len(possible) > 0:
 		return "", merge.Unusable("it is unknown which cluster block of commit %.12s has become this one. "+
-			"It can be one in %q", commit, slices.Concat(same, others)[0])
+			"It can be one in %q", commit, slices.Concat(matching, possible)[0])
 	case lastApplied != "" && files.isEmpty():
 		return "", merge.Unusable("commit %.12s has no configuration in %q", commit, h.Dir)
 	}
 	return h.Dir, nil
 }
 
-// earlierDirs returns the other directories that have lost a cluster block since a commit. The result same
-// has those whose block matches the head's block. The result others has those whose block could have been
-// both moved and renamed, which is uncertain without a cluster_id.
-func (h *History) earlierDirs(ctx context.Context, commit string) (same, others []string, err error) {
+// earlierDirs returns the other directories that have lost a cluster block since a commit. A directory is
+//   - matching if the lost block is the head's block
+//   - possible if the lost block could be the head's under another label. Only a cluster_id would prove that.
+func (h *History) earlierDirs(ctx context.Context, commit string) (matching, possible []string, err error) {
 	candidates, err := h.otherChangedDirs(ctx, commit)
 	couldBeOwn := func(block config.Identity) bool {
 		return block.Label != "" && block.CouldBe(h.Latest.Desired.Identity())
@@ -188,12 +191,12 @@ func (h *History) earlierDirs(ctx context.Context, commit string) (same, others 
 		case err != nil:
 			return nil, nil, err
 		case moved:
-			same = append(same, dir)
+			matching = append(matching, dir)
 		case slices.ContainsFunc(removed, couldBeOwn):
-			others = append(others, dir)
+			possible = append(possible, dir)
 		}
 	}
-	return same, others, err
+	return matching, possible, err
 }
 
 // otherChangedDirs returns the directories in which *.hcl files were modified or deleted since a commit.
@@ -205,8 +208,9 @@ func (h *History) otherChangedDirs(ctx context.Context, commit string) ([]string
 	changedDirs := lists.Map(changed, path.Dir)
 	dirs := lists.SortedUnique(append(changedDirs, h.Dir))
 	isOtherTopFolder := func(dir string) bool {
-		isAbove := func(top string) bool { return strings.HasPrefix(dir, path.Join(top, hclfile.TeamsFolder)+"/") }
-		return dir != h.Dir && !slices.ContainsFunc(dirs, isAbove)
+		hasDirAsTeam := func(top string) bool { return strings.HasPrefix(dir, path.Join(top, hclfile.TeamsFolder)+"/") }
+		isTeamFolder := slices.ContainsFunc(dirs, hasDirAsTeam)
+		return dir != h.Dir && !isTeamFolder
 	}
 	return lists.Filter(dirs, isOtherTopFolder), err
 }
