@@ -88,15 +88,19 @@ var (
 	}
 )
 
-// draw returns a possible request that differs from the given one by one of the edits.
+// draw returns a possible request that differs from the given one by one of the edits. If none of them is
+// possible, as on a cluster that has lost three brokers, it adds a topic.
 func (e *editor) draw(edits []edit, before request) (after request, description string) {
-	for {
+	const attempts = 100
+	for range attempts {
 		after = before.clone()
 		description = pick(e.random, edits)(e, after)
 		if after.isPossible() && !reflect.DeepEqual(after, before) {
 			return after, description
 		}
 	}
+	after = before.clone()
+	return after, e.addTopic(after)
 }
 
 // pickTopic returns a topic that has records.

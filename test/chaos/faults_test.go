@@ -43,10 +43,16 @@ type incident struct {
 	frozen           []int32
 	controllerIsDown bool
 	busyLoops        []*exec.Cmd
+	signalledBallast bool
 }
 
 // victims returns the brokers that are down because of the incident.
 func (in *incident) victims() []int32 { return slices.Concat(in.killed, in.frozen) }
+
+// isClusterHurt reports whether the incident has a fault that lasts until it is healed.
+func (in *incident) isClusterHurt() bool {
+	return len(in.victims()) > 0 || in.controllerIsDown || len(in.busyLoops) > 0
+}
 
 // inject starts a fault, and describes it. It returns "" if the state of the cluster does not allow the fault.
 func (in *incident) inject(kind faultKind) string {
@@ -122,6 +128,7 @@ func (in *incident) signalBallast(signal syscall.Signal) string {
 	if in.run.process.Signal(signal) != nil {
 		return ""
 	}
+	in.signalledBallast = true
 	return fmt.Sprintf("sent ballast the signal %q", signal)
 }
 

@@ -28,9 +28,9 @@ func (tr *trial) play(r round, random *rand.Rand) {
 	tr.loseBrokers(without(r.request.deadBrokers(), tr.request.deadBrokers()))
 	tr.declare(r.request)
 
-	run := tr.start(tr.applyArguments())
-	in := &incident{trial: tr, random: random, run: run}
+	in := &incident{trial: tr, random: random, run: tr.start(tr.applyArguments())}
 	injected := in.unfold(r)
+	run := in.run
 	tr.finish(run)
 
 	// A merge's exit code covers only that merge, and not the work that an earlier job has left.
@@ -96,7 +96,14 @@ func (in *incident) unfold(r round) (injected int) {
 		}
 	}
 	probe := in.start(r.probe)
-	in.run.runsFor(r.duration)
+	healsAt := time.Now().Add(r.duration)
+	hasEnded := !in.run.runsFor(r.duration)
+	if hasEnded && in.signalledBallast && in.isClusterHurt() {
+		in.finish(in.run)
+		in.note("running ballast again while the other fault lasts")
+		in.run = in.start(in.applyArguments())
+		in.run.runsFor(time.Until(healsAt))
+	}
 	in.heal()
 	in.note("healed")
 	in.finish(probe)
