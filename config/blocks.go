@@ -69,12 +69,12 @@ func (l *loader) readBrokers() []Broker {
 		first[in.name] = in
 		broker := Broker{ID: state.BrokerID(id), Weight: 1, Source: sourceOf(b.at)}
 		read(b, "drain", &broker.Drain, asBool)
-		broker.Undrain = b.isSet("drain") && !broker.Drain
 		leaders := true
 		read(b, "leaders", &leaders, asBool)
 		broker.NoLeaders = !leaders
 		broker.Leads = b.isSet("leaders") && leaders
 		read(b, "dead", &broker.Dead, asBool)
+		broker.Undrain = b.isSet("drain") && !broker.Drain && !broker.Dead
 		read(b, "rack", &broker.Rack, asText)
 		read(b, "weight", &broker.Weight, asInteger(1, 10_000))
 		read(b, "disk", &broker.Disk, positive(asBytes))

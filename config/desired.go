@@ -207,6 +207,7 @@ type Broker struct {
 	// Drain asks to move all replicas away from the broker.
 	Drain bool
 	// Undrain means that the block explicitly has drain = false, which also removes the broker's cordon.
+	// It is false for a dead broker, which must be emptied anyway.
 	Undrain bool
 	// NoLeaders means leaders = false: the broker keeps its replicas, but should lead no partition.
 	NoLeaders bool

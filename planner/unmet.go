@@ -227,9 +227,10 @@ func unmetOfBroker(c *clusterModel, topics []*topicModel, plan *plans.Plan, bloc
 	if b.promoted && c.scope.ByKeys {
 		add(plans.FieldLeaders, "it cannot get its share of %s", judgePromotion)
 	}
-	if block.Undrain && !b.Alive {
+	canComeBack := !b.Alive && !b.Unregistered
+	if block.Undrain && canComeBack {
 		unmet = append(unmet, plans.Unmet{Key: plans.BrokerKey(b.ID, plans.FieldDrain, ""), State: plans.Temporary,
-			Reason: "the broker is down, so its cordon is unknown"})
+			Reason: "the broker is down, so its cordon is unknown. Start the broker, or unregister it"})
 	}
 	for _, dir := range block.LogDirs {
 		if dir.Empties() && !b.drains {

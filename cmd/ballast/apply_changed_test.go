@@ -354,6 +354,31 @@ func TestAKeyStaysOpenWhileABrokerIsDown(t *testing.T) {
 	b.job(exitDone, "1 topic created")
 }
 
+func TestNoCordonStaysPendingForABrokerThatNeverComesBack(t *testing.T) {
+	for name, block := range map[string]string{
+		"dead instead of drained": `broker "5" { dead = true }`,
+		"dead, and not drained":   "broker \"5\" {\n dead = true\n drain = false\n}",
+	} {
+		t.Run(name, func(t *testing.T) {
+			b := newBranch(t, topicA)
+			b.merge(exitDone, "", topicA+`broker "5" { drain = true }`)
+			b.must(b.box.StopBroker(5))
+			b.merge(exitDone, "", topicA+block)
+		})
+	}
+	t.Run("unregistered", func(t *testing.T) {
+		b := newBranch(t, topicA)
+		b.merge(exitDone, "not part of the cluster", topicA+`broker "9" { drain = true }`)
+		b.merge(exitDone, "", topicA)
+	})
+	t.Run("only stopped", func(t *testing.T) {
+		b := newBranch(t, topicA)
+		b.merge(exitDone, "", topicA+`broker "5" { drain = true }`)
+		b.must(b.box.StopBroker(5))
+		b.merge(exitPartWay, "cordon is unknown", topicA)
+	})
+}
+
 func TestAMergeEndsADemotionOnceThePauseIsOver(t *testing.T) {
 	b := newBranch(t, topicA)
 	topics := topicA + topicWith("c", "partitions = 10", "replication_factor = 3")

@@ -142,7 +142,8 @@ func desiredFor(changes []*change, head *config.Desired) *config.Desired {
 		if c.stopsDrain() || c.endsDemotion() {
 			id, _ := c.Address.Broker()
 			block := d.DeclaredBroker(id)
-			block.Undrain = block.Undrain || c.stopsDrain()
+			returnsToService := c.stopsDrain() && !block.Dead
+			block.Undrain = block.Undrain || returnsToService
 			block.Leads = block.Leads || c.endsDemotion()
 			d.Brokers = withBroker(d.Brokers, block)
 		}
