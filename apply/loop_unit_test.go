@@ -452,6 +452,9 @@ func TestAWaitIsReportedWhenItBeginsOrEndsAndNowAndThen(t *testing.T) {
 		Expect(t, c.name, f.Said(event.GateWaiting), c.waits)
 		Expect(t, c.name, f.Said(event.GateOpen), c.opens)
 	}
+	if atDisk, atTargets := reporter.longest["disk"], reporter.longest["targets_alive"]; atDisk != 33 || atTargets > 3 {
+		t.Errorf("the task waited 33s at the first gate and a moment at the second, but the result says %v", reporter.longest)
+	}
 }
 
 // gatedKind is a kind of step whose gate always returns the same blocker.

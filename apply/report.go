@@ -149,19 +149,30 @@ type waitReporter struct {
 	blockers map[string]bool
 	// longest has the longest wait at each gate, in seconds.
 	longest map[string]float64
+	// reportedSince has the gates at which tasks are waiting now, each with the time of its first report.
+	reportedSince map[string]time.Time
+}
+
+// measureGates updates w.longest. Blocker.Seconds alone would be too long, since it includes waits at earlier gates.
+func (w *waitReporter) measureGates(now time.Time, blockers []event.Blocker) {
+	reportedSince := map[string]time.Time{}
+	for _, b := range blockers {
+		reportedSince[b.Gate] = cmp.Or(w.reportedSince[b.Gate], now)
+		closedFor := reportWaitsAfter + now.Sub(reportedSince[b.Gate])
+		if w.longest == nil {
+			w.longest = map[string]float64{}
+		}
+		w.longest[b.Gate] = max(w.longest[b.Gate], min(b.Seconds, closedFor.Seconds()))
+	}
+	w.reportedSince = reportedSince
 }
 
 func (w *waitReporter) report(s *session.Session, timeout config.Seconds, tasks []*step.Task) {
 	now := s.View.At
-	blockers := blockersOf(now, lists.Filter(tasks, func(t *step.Task) bool {
-		return t.Blocker != nil && t.Active() && now.Sub(t.BlockedSince) >= reportWaitsAfter
-	}))
-	for _, b := range blockers {
-		if w.longest == nil {
-			w.longest = map[string]float64{}
-		}
-		w.longest[b.Gate] = max(w.longest[b.Gate], b.Seconds)
-	}
+	blocked := lists.Filter(tasks, func(t *step.Task) bool { return t.Blocker != nil && t.Active() })
+	isWorthReporting := func(t *step.Task) bool { return now.Sub(t.BlockedSince) >= reportWaitsAfter }
+	blockers := blockersOf(now, lists.Filter(blocked, isWorthReporting))
+	w.measureGates(now, blockers)
 	hasNews := slices.ContainsFunc(blockers, func(b event.Blocker) bool { return !w.blockers[b.Key()] })
 	isDue := hasNews || now.Sub(w.reported) >= session.RepeatEvery
 	switch {
