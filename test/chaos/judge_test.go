@@ -18,14 +18,14 @@ var undeclaredTopics = map[string]topicRequest{
 // internalFactor is the replication factor of the offsets topic and of ballast's journal.
 const internalFactor = 3
 
-// mismatches returns each way in which the cluster differs from the request, or has a throttle. It accepts
-// throttles on the excused brokers.
+// mismatches returns each way in which the cluster differs from the request, or has a throttle. The excused
+// brokers were down during the run. They can still have a throttle, and the run did not have to use them.
 func mismatches(seen *observation, want request, excused []int32) []string {
 	var found []string
 	partitions := map[string]int{}
 	for _, p := range seen.partitions {
 		partitions[p.topic]++
-		if problem := partitionMismatch(p, want); problem != "" {
+		if problem := partitionMismatch(p, want, excused); problem != "" {
 			found = append(found, fmt.Sprintf("%s on %v %s", p.partitionID, p.replicas, problem))
 		}
 	}
@@ -48,7 +48,7 @@ func mismatches(seen *observation, want request, excused []int32) []string {
 }
 
 // partitionMismatch says how a partition differs from the request, or returns "".
-func partitionMismatch(p partition, want request) string {
+func partitionMismatch(p partition, want request, excused []int32) string {
 	topic, isDeclared := want.topics[p.topic]
 	factor := internalFactor
 	if isDeclared {
@@ -66,13 +66,13 @@ func partitionMismatch(p partition, want request) string {
 	case factor > 1 && want.brokers[p.replicas[0]].demoted:
 		return "prefers a demoted leader"
 	case isDeclared:
-		return rackMismatch(p, topic, want)
+		return rackMismatch(p, topic, want, excused)
 	}
 	return ""
 }
 
 // rackMismatch says how a partition breaks its topic's rules for racks, or returns "".
-func rackMismatch(p partition, topic topicRequest, want request) string {
+func rackMismatch(p partition, topic topicRequest, want request, excused []int32) string {
 	replicasByRack := map[string]int{}
 	canLeadInPreferredRack := false
 	for _, id := range p.replicas {
@@ -84,8 +84,14 @@ func rackMismatch(p partition, topic topicRequest, want request) string {
 			canLeadInPreferredRack = true
 		}
 	}
+	usableRacks := map[string]bool{}
+	for _, id := range without(allBrokers, excused) {
+		if slices.Contains(topic.racks, rackOf(id)) && !want.brokers[id].mustBeEmpty() {
+			usableRacks[rackOf(id)] = true
+		}
+	}
 	// A rack has at most two brokers, so the spread is even if the replicas use as many racks as they can.
-	if len(replicasByRack) < min(len(topic.racks), topic.factor) {
+	if len(replicasByRack) < min(len(usableRacks), topic.factor) {
 		return "is in too few racks"
 	}
 	if canLeadInPreferredRack && rackOf(p.replicas[0]) != topic.leaderRack {

@@ -199,7 +199,7 @@ func (tr *trial) adviceOfDrift() string {
 }
 
 // requireMatch fails the test unless the cluster matches the request. The claim says what ballast has reported.
-// The excused brokers were down during the run, so they can still have a throttle.
+// The excused brokers were down during the run: see mismatches.
 func (tr *trial) requireMatch(claim string, excused []int32) {
 	// The controller's list does not lag, so a move that ends a moment later must not pass.
 	if moves, _ := tr.observer.moves(tr.t.Context()); len(moves) > 0 && !tr.playedAnotherTool {
