@@ -95,6 +95,7 @@ func (tr *trial) playSeed(seed uint64, deadline time.Time) {
 	if err := tr.traffic.readBack(tr.t.Context(), tr.cluster.Bootstrap()); err != nil {
 		tr.fail("%v", err)
 	}
+	tr.note("read back all %d acknowledged records", len(tr.traffic.acknowledged))
 	tr.tally.records += len(tr.traffic.acknowledged)
 }
 
@@ -135,6 +136,8 @@ type tally struct {
 	records int
 	// silencesInStalls counts the commands that were silent for too long only because the machine stalled.
 	silencesInStalls int
+	// brokenBrokers counts the restarts by restartBrokenBrokers.
+	brokenBrokers int
 }
 
 func (t *tally) addFault(kind faultKind, hitsCopies bool) {
@@ -159,6 +162,7 @@ func (t *tally) report(elapsed, stalled time.Duration) string {
 	fmt.Fprintf(&b, "Records: %d acknowledged and read back\n", t.records)
 	fmt.Fprintf(&b, "Stalls:  the machine stalled for %s, which explains %d long silences\n",
 		stalled.Round(time.Second), t.silencesInStalls)
+	fmt.Fprintf(&b, "Brokers: %d needed a restart after a freeze\n", t.brokenBrokers)
 	fmt.Fprintf(&b, "Faults:  %d, of which %d hit a run with copies in flight\n", t.allFaults(), t.faultsOnCopies)
 	for _, kind := range allFaults {
 		fmt.Fprintf(&b, "  %4d  %s\n", t.faults[kind], kind)

@@ -1,13 +1,16 @@
 package chaos
 
 import (
+	"bytes"
 	"fmt"
 	"math/rand/v2"
+	"os"
 	"os/exec"
 	"runtime"
 	"slices"
 	"syscall"
 
+	"ballast/state"
 	"ballast/test/realkafka"
 )
 
@@ -203,4 +206,27 @@ func (in *incident) heal() {
 		in.must(in.cluster.Restart(realkafka.ControllerID))
 	}
 	in.onBrokers(in.killed, in.cluster.Restart)
+	if in.cluster.Options.ZooKeeper() {
+		in.thawed = in.frozen
+	}
+}
+
+// brokenBroker is what a broker logs if its ZooKeeper session expires while it creates a replica. Kafka 3.9 then
+// leaves that broker's replicas out of sync until it restarts.
+const brokenBroker = "Error while processing LeaderAndIsr request"
+
+// restartBrokenBrokers restarts each thawed broker that has logged brokenBroker, as an operator would have to.
+func (tr *trial) restartBrokenBrokers() {
+	for _, id := range without(tr.thawed, tr.request.deadBrokers()) {
+		log, err := os.ReadFile(tr.cluster.LogFile(state.BrokerID(id)))
+		tr.must(err)
+		lastStart := bytes.LastIndex(log, []byte("Kafka startTimeMs"))
+		if bytes.LastIndex(log, []byte(brokenBroker)) > lastStart {
+			tr.note("broker %d has not survived its freeze, so it is restarted", id)
+			tr.faults.begin()
+			tr.onBrokers([]int32{id}, tr.cluster.Kill)
+			tr.onBrokers([]int32{id}, tr.cluster.Restart)
+			tr.tally.brokenBrokers++
+		}
+	}
 }

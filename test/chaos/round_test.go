@@ -31,6 +31,9 @@ func (tr *trial) play(r round, random *rand.Rand) {
 	in := &incident{trial: tr, random: random, run: tr.start(tr.applyArguments())}
 	injected := in.unfold(r)
 	run := in.run
+	for run.runsFor(5 * time.Second) {
+		tr.restartBrokenBrokers()
+	}
 	tr.finish(run)
 
 	// A merge's exit code covers only that merge, and not the work that an earlier job has left.
@@ -129,6 +132,7 @@ func (in *incident) awaitMoment(r round) bool {
 func (tr *trial) awaitRecovery() {
 	var seen *observation
 	tr.must(tr.await(recoveryTime, func() (err error) {
+		tr.restartBrokenBrokers()
 		if seen, err = tr.observer.observe(tr.t.Context()); err != nil {
 			return err
 		}

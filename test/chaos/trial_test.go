@@ -52,6 +52,8 @@ type trial struct {
 	isSettled bool
 	// playedAnotherTool is true if the test has changed a move since the cluster was last settled.
 	playedAnotherTool bool
+	// thawed has the brokers that the last incident froze, if the cluster has ZooKeeper. See brokenBroker.
+	thawed []int32
 }
 
 func (tr *trial) repository() string { return filepath.Join(tr.dir, "repository") }
