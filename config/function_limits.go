@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/zclconf/go-cty/cty"
@@ -81,12 +82,27 @@ func setCost(args []cty.Value) int { return 3 * budget.SetElementCost * countEle
 func formatCost(args []cty.Value) int {
 	layout := budget.TextOf(args[0])
 	verbCost := budget.CostOf(largestElement(cty.TupleVal(args[1:])))
-	// A short layout has few verbs, so its padding can be paid for after the call, as part of the result.
-	const longestShortLayout = 1000
-	if len(layout) > longestShortLayout {
-		verbCost += maxPadding / budget.BytesPerUnit
+	paddingCost := paddingOf(layout) / budget.BytesPerUnit
+	return budget.CostOf(args[0]) + strings.Count(layout, "%")*verbCost + paddingCost
+}
+
+// widthAndPrecision matches the start of a verb, such as "%-8.2" in "%-8.2f". It captures both numbers.
+var widthAndPrecision = regexp.MustCompile(`%[-+# 0]*([0-9]{0,3})\.?([0-9]{0,3})`)
+
+// paddingOf returns how many bytes the widths and precisions of a layout can add to the arguments.
+func paddingOf(layout string) (padding int) {
+	// Matching a huge number of verbs would itself be expensive, so assume the worst for them.
+	const manyVerbs = 500
+	if verbs := strings.Count(layout, "%"); verbs > manyVerbs {
+		return verbs * maxPadding
 	}
-	return budget.CostOf(args[0]) + strings.Count(layout, "%")*verbCost
+	for _, match := range widthAndPrecision.FindAllStringSubmatch(layout, -1) {
+		// A missing number counts as 0.
+		width, _ := strconv.Atoi(match[1])
+		precision, _ := strconv.Atoi(match[2])
+		padding += width + precision
+	}
+	return padding
 }
 
 // elementsOrSelf returns the elements of a collection, or else the value alone.
