@@ -31,8 +31,9 @@ type cordonLifter struct {
 	liftable []state.BrokerID
 	// liftedAt is when this run lifted each cordon.
 	liftedAt map[state.BrokerID]time.Time
-	// retryAt is when to write again after a write has failed, and failure is the error of that write.
-	retryAt time.Time
+	// retryAt is when to write to each broker again after a write has failed.
+	retryAt map[state.BrokerID]time.Time
+	// failure is the error of the last write that failed.
 	failure error
 }
 
@@ -41,7 +42,7 @@ type cordonLifter struct {
 const heartbeat = 2 * time.Second
 
 func newCordonLifter(s *session.Session, p *plans.Plan) *cordonLifter {
-	c := &cordonLifter{session: s, liftedAt: map[state.BrokerID]time.Time{}}
+	c := &cordonLifter{session: s, liftedAt: map[state.BrokerID]time.Time{}, retryAt: map[state.BrokerID]time.Time{}}
 	for _, b := range p.Brokers {
 		if b.KeepsCordon {
 			c.declared = append(c.declared, b.ID)
@@ -109,7 +110,7 @@ func (c *cordonLifter) restore(needed map[state.BrokerID]bool) error {
 				return err
 			}
 			if !accepted {
-				return nil // A call after c.retryAt tries again.
+				continue // A call after c.retryAt tries again.
 			}
 			c.report(event.CordonRestored, id, "Restored the cordon of broker %d")
 		}
@@ -125,7 +126,7 @@ func (c *cordonLifter) restore(needed map[state.BrokerID]bool) error {
 func (c *cordonLifter) restoreAll() error {
 	const tries, pause = 3, 200 * time.Millisecond
 	for range tries {
-		c.retryAt = time.Time{}
+		clear(c.retryAt)
 		var stillNeeded map[state.BrokerID]bool // none
 		if err := c.restore(stillNeeded); err != nil {
 			return err
@@ -143,7 +144,7 @@ func (c *cordonLifter) lifted() []state.BrokerID {
 }
 
 func (c *cordonLifter) canWrite(id state.BrokerID) bool {
-	return c.session.View.Alive[id] && !c.session.Clock.Now().Before(c.retryAt)
+	return c.session.View.Alive[id] && !c.session.Clock.Now().Before(c.retryAt[id])
 }
 
 // record changes the journal's list of lifted cordons.
@@ -167,11 +168,11 @@ func (c *cordonLifter) write(id state.BrokerID, value *string) (accepted bool, e
 	if err != nil {
 		return false, err
 	}
-	c.failure = errs[0]
-	if c.failure != nil {
-		c.retryAt = c.session.Clock.Now().Add(heartbeat)
+	if errs[0] != nil {
+		c.failure = errs[0]
+		c.retryAt[id] = c.session.Clock.Now().Add(heartbeat)
 	}
-	return c.failure == nil, nil
+	return errs[0] == nil, nil
 }
 
 func (c *cordonLifter) report(kind event.Kind, id state.BrokerID, message string) {
