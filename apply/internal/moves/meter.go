@@ -464,8 +464,10 @@ func (m *meter) remainingOf(mv *move, p *state.Partition) schedule.Move {
 		c.Bytes = mv.copySize(size)
 		c.Skipped = size - c.Bytes
 	}
+	if i, known := m.indexOf[p.Leader]; known {
+		c.Source = i
+	}
 	if p.Leader != state.NoLeader {
-		c.Source = m.indexOf[p.Leader]
 		// A move that only reorders the replicas also counts as a leader change. Kafka can elect new
 		// preferred leaders by itself (auto.leader.rebalance.enable), and then does so for all partitions
 		// at once. Moves that copy data end at different times, which spreads their elections out.

@@ -74,7 +74,8 @@ func (w *window) countsTowardLimits(m *move) bool {
 // willChangeSpace reports whether moves in progress will change the free space of a broker.
 func (w *window) willChangeSpace(id state.BrokerID) bool {
 	w.refresh()
-	return w.changing[w.meter.indexOf[id]]
+	i, known := w.meter.indexOf[id]
+	return known && w.changing[i]
 }
 
 // isAdvancing reports whether moves in progress will change the free space of any broker.

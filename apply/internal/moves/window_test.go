@@ -9,6 +9,7 @@ import (
 	. "ballast/apply/internal/fixture"
 	"ballast/apply/internal/step"
 	"ballast/internal/lists"
+	"ballast/planner/schedule"
 	"ballast/state"
 )
 
@@ -136,4 +137,13 @@ func TestAMoveNeverFitsOnlyIfAWholeRunIsTooShort(t *testing.T) {
 		Expect(t, limit.String()+", started", len(k.window.choose([]*move{m})), 0)
 		Expect(t, limit.String(), m.NeverFits, neverFits)
 	}
+}
+
+func TestABrokerThatJoinsDuringARunIsNotMistakenForTheFirst(t *testing.T) {
+	k := planMoves(NewFixture(t, "2,1"), "2,3")
+	m := k.queue.front[0]
+	m.Status = step.Submitted
+	Expect(t, "free space changes on broker 1", k.window.willChangeSpace(1), true)
+	Expect(t, "free space changes on broker 9", k.window.willChangeSpace(9), false)
+	Expect(t, "source if broker 9 leads", k.meter.remainingOf(m, new(ParsePartition("9,1"))).Source, schedule.None)
 }
