@@ -78,7 +78,7 @@ const MeasureTimeout = 20 * time.Second
 
 // SnapshotOf reads the whole cluster. It retries for up to MeasureTimeout until the snapshot has the
 // configs and sizes of the named topics. After that, it returns the last snapshot even if they are
-// missing.
+// missing. It fails if the last read fails, because an older snapshot could allow the deletion of newer records.
 func (s *Session) SnapshotOf(topics []string) (*state.Snapshot, error) {
 	var last *state.Snapshot
 	err := s.RetryRead("the cluster", MeasureTimeout, func(ctx context.Context) (err error) {
