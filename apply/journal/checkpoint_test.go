@@ -308,6 +308,17 @@ func TestASettingCountsAsRestoredOnlyOnceKafkaHasAcceptedItsRestore(t *testing.T
 	}
 }
 
+func TestAReportSeesAMoveThatWasCancelledWhileItWasRead(t *testing.T) {
+	move := plans.Move{Topic: "a", After: []state.BrokerID{1}}
+	s := stateAfter(
+		Record{Kind: KindWrite, Write: &Write{Op: opReassign, Moves: []plans.Move{move}}},
+		Record{Kind: KindLost, At: noon.Add(time.Second), Moves: []plans.Move{move}},
+	)
+	if !s.WithFinishedSince(noon).OwnsMove(move.Key(), move.After) {
+		t.Error("the report takes the move for another tool's")
+	}
+}
+
 func TestAReportSeesTheLatestMoveOfAPartition(t *testing.T) {
 	first := []plans.Move{{Topic: "a", After: []state.BrokerID{1}}}
 	second := []plans.Move{{Topic: "a", After: []state.BrokerID{2}}}

@@ -24,7 +24,7 @@ type finished struct {
 	Settings    []temporary.Setting `json:"settings,omitempty"`
 }
 
-// noteFinished remembers the moves and settings that an ended or released record is about to remove. It
+// noteFinished remembers the moves and settings that an ended, lost or released record is about to remove. It
 // forgets those that are older than keepFinished.
 func (s *State) noteFinished(r Record) {
 	f := finished{At: r.At, Moves: r.Moves, LogDirMoves: r.LogDirMoves}

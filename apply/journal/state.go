@@ -190,6 +190,7 @@ func (s *State) add(r Record) {
 			s.Ended[move.Key()] = true
 		}
 	case KindLost:
+		s.noteFinished(r)
 		for _, move := range r.Moves {
 			s.forgetMove(move.Key())
 			delete(s.Cancels, move.Key())
