@@ -163,12 +163,21 @@ func decodeGroupOffsets(g *kmsg.OffsetFetchResponseGroup) groupOffsets {
 	out := groupOffsets{committed: map[state.TopicPartition]int64{}, err: kafkaError(g.ErrorCode, nil)}
 	for _, t := range g.Topics {
 		for _, p := range t.Partitions {
+			if isOffsetUnknown(p.ErrorCode) {
+				return groupOffsets{err: kafkaError(p.ErrorCode, nil)}
+			}
 			if p.ErrorCode == 0 && p.Offset >= 0 {
 				out.committed[state.TopicPartition{Topic: t.Topic, Partition: p.Partition}] = p.Offset
 			}
 		}
 	}
 	return out
+}
+
+// isOffsetUnknown reports whether a partition's error code can hide an offset. A deleted topic has no offsets.
+func isOffsetUnknown(code int16) bool {
+	isDeleted := code == kerr.UnknownTopicOrPartition.Code || code == kerr.UnknownTopicID.Code
+	return code != 0 && !isDeleted
 }
 
 // shareGroupOffsets reads the first offset that a share group has not acknowledged in each partition (KIP-932). A
@@ -188,6 +197,9 @@ func (c *Client) shareGroupOffsets(ctx context.Context, group string) (out group
 		for _, t := range answer.Topics {
 			topics = append(topics, t.Topic)
 			for _, p := range t.Partitions {
+				if isOffsetUnknown(p.ErrorCode) {
+					return kafkaError(p.ErrorCode, p.ErrorMessage)
+				}
 				if p.ErrorCode == 0 && p.StartOffset >= 0 {
 					out.committed[state.TopicPartition{Topic: t.Topic, Partition: p.Partition}] = p.StartOffset
 				}

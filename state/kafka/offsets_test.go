@@ -203,3 +203,34 @@ func TestTheOffsetsOfATopicWithAnOfflinePartitionAreAnError(t *testing.T) {
 		}
 	})
 }
+
+func TestCommittedOffsetsAreUnknownIfAPartitionReturnsAnError(t *testing.T) {
+	for code, wantUnread := range map[*kerr.Error]bool{
+		kerr.UnknownServerError:      true,
+		kerr.UnknownTopicOrPartition: false,
+		kerr.UnknownTopicID:          false,
+	} {
+		ofConsumers := rewrite(func(r *kmsg.OffsetFetchResponse) {
+			failed := []kmsg.OffsetFetchResponseGroupTopicPartition{{ErrorCode: code.Code}}
+			r.Groups[0].ErrorCode = 0
+			r.Groups[0].Topics = []kmsg.OffsetFetchResponseGroupTopic{{Topic: "a", Partitions: failed}}
+		})
+		ofShares := rewrite(func(r *kmsg.DescribeShareGroupOffsetsResponse) {
+			failed := []kmsg.DescribeShareGroupOffsetsResponseGroupTopicPartition{{ErrorCode: code.Code}}
+			r.Groups[0].ErrorCode = 0
+			r.Groups[0].Topics = []kmsg.DescribeShareGroupOffsetsResponseGroupTopic{{Topic: "a", Partitions: failed}}
+		})
+		for _, kind := range []string{"consumer", "share"} {
+			listed := rewrite(func(r *kmsg.ListGroupsResponse) {
+				r.Groups = []kmsg.ListGroupsResponseGroup{{Group: "g", ProtocolType: kind, GroupType: kind}}
+			})
+			withFaults(t, faults{listed, ofConsumers, ofShares}, func(t *testing.T, n networked, c *kafka.Client) {
+				snap := n.Snapshot()
+				must(t, c.AddOffsets(t.Context(), snap))
+				if got := snap.IsUnread(state.PartGroupOffsets); got != wantUnread {
+					t.Errorf("%s in a %s group: offsets are unread: %t, want %t", code.Message, kind, got, wantUnread)
+				}
+			})
+		}
+	}
+}
