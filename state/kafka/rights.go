@@ -122,6 +122,9 @@ func (c *Client) clusterOperations(ctx context.Context) (*operationSet, error) {
 	if err != nil {
 		return nil, err
 	}
+	if resp.ErrorCode != 0 {
+		return nil, kafkaError(resp.ErrorCode, resp.ErrorMessage)
+	}
 	return reportedOperations(resp.ClusterAuthorizedOperations), nil
 }
 
