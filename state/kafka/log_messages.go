@@ -268,6 +268,9 @@ func (l *Log) writeBatch(ctx context.Context, messages []message) error {
 		if arrived {
 			return nil
 		}
+		if err == nil {
+			err = errors.New("it does not show a write that Kafka has accepted")
+		}
 		if sleep(ctx, 100*time.Millisecond) != nil {
 			return l.unavailable(connection.ExplainFailure(ctx, err))
 		}

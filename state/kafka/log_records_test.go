@@ -574,3 +574,20 @@ func TestACheckpointThatIsLargerThanItsTombstonesIsWrittenOnce(t *testing.T) {
 		}
 	})
 }
+
+func TestAnAcceptedWriteThatCannotBeReadBackSaysSo(t *testing.T) {
+	inLogLab(t, func(lab *logLab) {
+		log := lab.lock()
+		lab.must(log.Checkpoint(lab.Context(), []byte("a")))
+		hideRecords := func(r kmsg.Response) { r.(*kmsg.FetchResponse).Topics[0].Partitions[0].RecordBatches = []byte{} }
+		shiftOffset := func(r kmsg.Response) { r.(*kmsg.ProduceResponse).Topics[0].Partitions[0].BaseOffset++ }
+		lab.box.InjectFault(sandbox.Fault{Key: kmsg.Fetch.Int16(), Rewrite: hideRecords})
+		lab.box.InjectFault(sandbox.Fault{Key: kmsg.Produce.Int16(), Rewrite: shiftOffset})
+		ctx, cancel := context.WithTimeout(lab.Context(), 50*time.Millisecond)
+		defer cancel()
+		const want = "does not show a write that Kafka has accepted"
+		if err := log.Append(ctx, []byte("b")); !strings.Contains(fmt.Sprint(err), want) {
+			lab.Errorf("got %v, want %q", err, want)
+		}
+	})
+}
