@@ -78,9 +78,13 @@ func ParseQuotaEntity(text string) QuotaEntity {
 	q := QuotaEntity{}
 	for field := range strings.SplitSeq(text, "/") {
 		for part, prefix := range quotaPrefixes {
-			if name, found := strings.CutPrefix(field, prefix); name == Wildcard {
+			name, found := strings.CutPrefix(field, prefix)
+			if !found {
+				continue
+			}
+			if name == Wildcard {
 				q[part] = nil
-			} else if found {
+			} else {
 				q[part] = new(unescapeQuotaPart.Replace(name))
 			}
 		}

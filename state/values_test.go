@@ -27,6 +27,14 @@ func TestTheNameOfAQuotaSaysWhomItLimits(t *testing.T) {
 	}
 }
 
+func TestAWildcardWithoutAPrefixNamesNoQuotaEntity(t *testing.T) {
+	for text, want := range map[string]string{"*": "", "User:app/*": "User:app"} {
+		if got := ParseQuotaEntity(text).String(); got != want {
+			t.Errorf("%q is read as %q, want %q", text, got, want)
+		}
+	}
+}
+
 func TestABlockRemovesOnlyTheUndeclaredKeysThatItManages(t *testing.T) {
 	for _, c := range []struct {
 		kind *ValueKind
