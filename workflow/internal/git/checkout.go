@@ -163,11 +163,11 @@ func (c *Checkout) CommonAncestor(ctx context.Context, commit string) (string, e
 		return "", merge.Unusable("%q is not a commit", commit)
 	}
 	ancestor, err := c.text(ctx, "merge-base", commit, c.Head)
-	switch {
-	case err == nil:
+	if err == nil {
 		return ancestor, nil
-	case c.IsShallow(ctx):
-		return "", tooShallow(commit)
+	}
+	if err := c.confirmNo(ctx, commit, err); err != nil {
+		return "", err
 	}
 	return "", merge.Unusable("commit %.12s has no history in common with the checkout", commit)
 }
@@ -272,7 +272,7 @@ func (c *Checkout) branchSince(ctx context.Context, ancestor string) (string, ma
 var objectID = regexp.MustCompile(`^([0-9a-f]{40}|[0-9a-f]{64})$`)
 
 // CheckAncestor returns nil if a commit is the head or one of its ancestors. Otherwise the error wraps
-// merge.ErrUnusableCommit, except in a shallow checkout, where fetching more history could help. The commit
+// merge.ErrUnusableCommit, unless git has failed, or the checkout is shallow and more history could help. The commit
 // can be untrusted input, such as a value from the journal.
 func (c *Checkout) CheckAncestor(ctx context.Context, commit string) error {
 	switch {
@@ -280,16 +280,46 @@ func (c *Checkout) CheckAncestor(ctx context.Context, commit string) error {
 		return nil
 	case !objectID.MatchString(commit):
 		return merge.Unusable("%q is not a commit", commit)
-	case c.isAncestor(ctx, commit, c.Head):
+	}
+	_, err := c.run(ctx, "merge-base", "--is-ancestor", commit, c.Head)
+	switch {
+	case err == nil:
 		return nil
 	case ctx.Err() != nil:
 		return ctx.Err()
 	case c.IsOlderThan(ctx, commit):
 		return merge.Unusable("commit %.12s is newer than the checkout, which is at %.12s", commit, c.Head)
-	case c.IsShallow(ctx):
-		return tooShallow(commit)
+	}
+	if err := c.confirmNo(ctx, commit, err); err != nil {
+		return err
 	}
 	return merge.Unusable("commit %.12s is not an ancestor of the checkout, which is at %.12s", commit, c.Head)
+}
+
+// confirmNo returns nil if an error of git merge-base is a definite "no" about a commit. It returns an error if the
+// answer is unknown, because git has failed or the checkout is shallow.
+func (c *Checkout) confirmNo(ctx context.Context, commit string, mergeBaseErr error) error {
+	// For a missing commit, merge-base has the same exit code as for a failure.
+	if !meansNo(mergeBaseErr) && !c.lacks(ctx, commit) {
+		return mergeBaseErr
+	}
+	isShallow, err := c.text(ctx, "rev-parse", "--is-shallow-repository")
+	if isShallow == "true" {
+		return tooShallow(commit)
+	}
+	return err
+}
+
+// lacks reports whether git confirms that the repository does not have a commit.
+func (c *Checkout) lacks(ctx context.Context, commit string) bool {
+	_, err := c.run(ctx, "rev-parse", "--verify", "--quiet", commit+"^{commit}")
+	return meansNo(err)
+}
+
+// meansNo reports whether git has exited with 1, which is how it answers "no". After a failure, it exits with 128.
+func meansNo(err error) bool {
+	exit, ok := errors.AsType[*exec.ExitError](err)
+	return ok && exit.ExitCode() == 1
 }
 
 // IsOlderThan reports whether the head is an ancestor of a commit, and not that commit itself.
@@ -298,6 +328,7 @@ func (c *Checkout) IsOlderThan(ctx context.Context, commit string) bool {
 }
 
 // Precedes reports whether a commit is an ancestor of another, and not that commit itself. Both can be untrusted input.
+// It returns false if git fails.
 func (c *Checkout) Precedes(ctx context.Context, older, newer string) bool {
 	areIDs := objectID.MatchString(older) && objectID.MatchString(newer)
 	return areIDs && older != newer && c.isAncestor(ctx, older, newer)

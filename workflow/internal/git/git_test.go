@@ -132,6 +132,17 @@ func TestOpenFindsTheRepositoryAbove(t *testing.T) {
 	r.expectError(err, "is not in a git repository", false)
 }
 
+func TestAFailureOfGitDoesNotMakeACommitUnusable(t *testing.T) {
+	r := newRepository(t)
+	first := r.commit(files{"kafka/main.hcl": ""})
+	r.commit(nil)
+	c := r.open()
+	r.write(files{".git/config": "[broken"})
+	r.expectError(c.CheckAncestor(t.Context(), first), "git merge-base has failed", false)
+	_, err := c.CommonAncestor(t.Context(), first)
+	r.expectError(err, "git merge-base has failed", false)
+}
+
 func TestOnlyAncestorsOfTheHeadCanBeUsed(t *testing.T) {
 	r := newRepository(t)
 	first, head := r.commit(files{"kafka/main.hcl": ""}), r.commit(nil)
