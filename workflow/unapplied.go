@@ -65,12 +65,17 @@ func readSkipped(ctx context.Context, h *git.History, j *journal.Journal, base m
 func (ws *workspace) assessOpenChanges(
 	ctx context.Context, cursor journal.Cursor, seen observation,
 ) ([]merge.Open, error) {
-	if len(cursor.Open) == 0 && ws.checkoutApartFrom(ctx, cursor.Commit) == nil {
-		return nil, nil
+	if len(cursor.Open) == 0 {
+		if apart, err := ws.checkoutApartFrom(ctx, cursor.Commit); apart == nil {
+			return nil, err
+		}
 	}
-	checkout, openErr := git.Open(ctx, ws.Options.Dir)
-	if openErr != nil {
+	checkout, err := git.Open(ctx, ws.Options.Dir)
+	if errors.Is(err, git.ErrNoRepository) {
 		return nil, errors.New("the configuration is not in a git repository")
+	}
+	if err != nil {
+		return nil, err
 	}
 	defer checkout.Close()
 	merged, err := checkout.MergedSince(ctx, cursor.Commit, checkout.Dir)
@@ -114,18 +119,22 @@ func (ws *workspace) assessOpenChanges(
 
 // checkoutApartFrom returns the checkout of the configuration, if it is at another commit than the last applied
 // one. It returns nil otherwise, and also if no commit was applied or the configuration is not in git.
-func (ws *workspace) checkoutApartFrom(ctx context.Context, applied string) *git.Checkout {
+// It fails if git cannot read the repository.
+func (ws *workspace) checkoutApartFrom(ctx context.Context, applied string) (*git.Checkout, error) {
 	if applied == "" {
-		return nil
+		return nil, nil
 	}
-	checkout, openErr := git.Open(ctx, ws.Options.Dir)
-	if openErr != nil || checkout.Head == applied {
-		return nil
+	checkout, err := git.Open(ctx, ws.Options.Dir)
+	if errors.Is(err, git.ErrNoRepository) {
+		return nil, nil
 	}
-	return checkout
+	if err != nil || checkout.Head == applied {
+		return nil, err
+	}
+	return checkout, nil
 }
 
-// checkCheckout warns if the checkout lacks the last applied commit, because the plan can then undo merges.
+// checkCheckout warns if the checkout may lack the last applied commit, because the plan can then undo merges.
 // If no person attends the run, it returns an error instead. Two cases get only the warning even then:
 //   - a shallow clone, because its history is incomplete
 //   - a plan that targets only brokers, because it changes no team's settings, and can be urgent
@@ -138,11 +147,10 @@ func (r *applyRun) checkCheckout(ctx context.Context, isAttended bool) error {
 		return nil
 	}
 	r.checkedCommit = cursor.Commit
-	checkout := r.ws.checkoutApartFrom(ctx, cursor.Commit)
-	if checkout == nil {
-		return nil
+	checkout, why := r.ws.checkoutApartFrom(ctx, cursor.Commit)
+	if checkout != nil {
+		why = checkout.CheckAncestor(ctx, cursor.Commit)
 	}
-	why := checkout.CheckAncestor(ctx, cursor.Commit)
 	if why == nil {
 		return nil
 	}
@@ -151,11 +159,16 @@ func (r *applyRun) checkCheckout(ctx context.Context, isAttended bool) error {
 		"The plan can undo merged changes, such as a revocation. To update the checkout: git pull")
 	isNotBroker := func(target string) bool { return !plans.Address(target).IsBroker() }
 	onlyBrokers := len(r.Plan.Targets) > 0 && !slices.ContainsFunc(r.Plan.Targets, isNotBroker)
+	isShallow := checkout != nil && checkout.IsShallow(ctx)
 	switch {
-	case checkout.IsShallow(ctx):
+	case isShallow:
 		d.Summary = "This shallow clone may lack commit " + commit + ", which was applied last"
 		d.Detail += " --unshallow"
-	case !isAttended && !onlyBrokers:
+	case !errors.Is(why, merge.ErrUnusableCommit): // git has failed.
+		d.Summary = "Cannot check whether this checkout has commit " + commit + ", which was applied last"
+		d.Detail = "The plan can undo merged changes, such as a revocation. The cause: " + why.Error()
+	}
+	if !isAttended && !isShallow && !onlyBrokers {
 		return diag.Fail(d.Summary,
 			"Nothing was applied. %s\nTo apply these files anyway, run the command again without -auto-approve.",
 			d.Detail)

@@ -120,6 +120,20 @@ func TestAnOldCheckoutIsNotAppliedWithoutConfirmation(t *testing.T) {
 	b.ballast(exitDone, "may lack commit "+applied, "apply", "-auto-approve")
 }
 
+func TestACheckoutThatGitCannotReadIsNotAppliedWithoutConfirmation(t *testing.T) {
+	b := newBranch(t, appReadsA+`broker "1" { leaders = false }`, readACL("User:app", "a"))
+	b.merge(exitDone, "Revoked", "")
+	b.git("checkout", "--quiet", "HEAD~1")
+	b.must(os.WriteFile(filepath.Join(b.root, ".git", "config"), []byte("[broken"), 0o644))
+	b.ballast(exitError, "Error: Cannot check whether", "apply", "-auto-approve")
+	b.ballast(exitError, "Warning: Cannot check whether", "apply") // Nobody confirms.
+	b.ballast(exitDone, "rev-parse", "apply", "-auto-approve", "-target", "broker.1")
+	b.ballast(exitChanges, "rev-parse", "drift", "-full")
+	b.checkText(b.box.Snapshot().ACLs(), "[]")
+	b.must(os.RemoveAll(filepath.Join(b.root, ".git")))
+	b.ballast(exitDone, "Granted", "apply", "-auto-approve")
+}
+
 func TestAMergeDuringTheConfirmationStopsAPlainApply(t *testing.T) {
 	b := newBranch(t, appReadsA)
 	_, err := workflow.Apply(t.Context(), workflow.Options{Dir: b.dir}, workflow.ApplyRequest{Confirm: func(string) error {

@@ -34,13 +34,16 @@ type Checkout struct {
 	blobs blobReader
 }
 
+// ErrNoRepository is the error of Open for a directory that is outside of any repository.
+var ErrNoRepository = errors.New("not in a git repository")
+
 // Open finds the repository that contains a directory. If the caller reads files from the checkout, it
 // must call Close afterwards.
 func Open(ctx context.Context, dir string) (*Checkout, error) {
 	root, below := findRoot(dir)
 	if root == "" {
-		return nil, fmt.Errorf("%q is not in a git repository\n"+
-			"Commit the configuration, or leave out -base and -changed", dir)
+		return nil, fmt.Errorf("%q is %w\n"+
+			"Commit the configuration, or leave out -base and -changed", dir, ErrNoRepository)
 	}
 	c := &Checkout{Dir: below, root: root}
 	var err error
