@@ -138,7 +138,7 @@ func refuseEmptyFlags(action cli.ActionFunc) cli.ActionFunc {
 // less.
 var safeguards = []string{
 	"base", "changed", "config", "expect-digest", "max-duration", "max-snapshot-age",
-	"sandbox", "target", "throttle", "without-broker",
+	"sandbox", "target", "throttle", "without-broker", "without-rack", "without-site",
 }
 
 // checkSafeguardVariables refuses an empty environment variable for one of the safeguards. CI systems set a
