@@ -141,6 +141,8 @@ func (l *loader) addTeamFiles(team *Team) (names []string) {
 		if !strings.HasPrefix(name, team.Folder()) {
 			continue
 		}
+		f := l.readFile(name)
+		size += bytesPerFile + len(f.Src)
 		if size > hclfile.MaxFileBytes {
 			l.isIncomplete = true
 			l.add(diag.ErrorAt("file_too_large", "The folder "+phrase.Quote(team.Folder())+" is too large",
@@ -148,8 +150,6 @@ func (l *loader) addTeamFiles(team *Team) (names []string) {
 				hclfile.Start(name)))
 			break
 		}
-		f := l.readFile(name)
-		size += bytesPerFile + len(f.Src)
 		l.addFile(f)
 		names = append(names, name)
 	}

@@ -222,6 +222,14 @@ func TestAnUnreadPartOfAFolderIsItsOnlyError(t *testing.T) {
 	}
 }
 
+func TestTheLastFileCountsTowardTheSizeOfAFolder(t *testing.T) {
+	half := "#" + strings.Repeat(" ", hclfile.MaxFileBytes/2)
+	l := Load(write(t, "main.hcl", twoTeams, "teams/a/a.hcl", half, "teams/a/b.hcl", half), Options{})
+	if len(l.Diagnostics) != 1 || l.Diagnostics[0].Code != "file_too_large" || !l.Desired.IsBrokenTeam("a") {
+		t.Errorf("want only file_too_large, got\n%s", printed(t, l))
+	}
+}
+
 func TestGlobsOverlapIfATextMatchesBoth(t *testing.T) {
 	words := func(letters string, longest int) []string {
 		all := []string{""}
