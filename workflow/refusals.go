@@ -1,6 +1,7 @@
 package workflow
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -45,7 +46,11 @@ func (seen observation) refusalsOf(ctx context.Context, p *plans.Plan) (_ map[st
 		for i := range trial.Partitions {
 			trial.Partitions[i].Assignments = nil
 		}
-		stillRefused, _ = seen.client.Refusals(ctx, trial)
+		second, err := seen.client.Refusals(ctx, trial)
+		if err == nil {
+			stillRefused = second
+		}
+		noAnswer = cmp.Or(noAnswer, err)
 	}
 	reasons := map[string]error{}
 	for topic, err := range refusals {

@@ -73,6 +73,22 @@ func TestAQuotaThatTheBrokersRefuseFailsAPlan(t *testing.T) {
 	}
 }
 
+func TestASecondTrialWithoutAnAnswerDoesNotCountAsAccepted(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ws := workspaceOf(t, `topic "a" { partitions = 2 }`)
+		box, key := useCluster(t, ws, snapshotOf("a")), kmsg.CreatePartitions.Int16()
+		defer ws.close()
+		isFirst := func(r kmsg.Request) bool { return len(r.(*kmsg.CreatePartitionsRequest).Topics[0].Assignment) > 0 }
+		isSecond := func(r kmsg.Request) bool { return !isFirst(r) }
+		box.InjectFault(sandbox.Fault{Key: key, Only: isFirst, Code: kerr.PolicyViolation.Code})
+		box.InjectFault(sandbox.Fault{Key: key, Only: isSecond, Delay: time.Hour})
+		errs := errorsOf(Plan(t.Context(), ws.Options).Plan)
+		if len(errs) != 1 || !strings.Contains(errs[0].Detail, "Correct the topic's block") {
+			t.Errorf("got %+v, want one refusal with the general advice", errs)
+		}
+	})
+}
+
 func TestARefusalSaysWhetherOnlyTheChoiceOfBrokersIsRefused(t *testing.T) {
 	const grows, isNew = `topic "a" { partitions = 2 }`, "topic \"b\" {\n partitions = 1\n replication_factor = 1\n}"
 	const onlyBrokers, block = "They accept it without a choice of brokers", "Correct the topic's block"
