@@ -90,7 +90,8 @@ func (r Resource) Prefix() (string, bool) {
 func (r Resource) Covers(other Resource) bool {
 	prefix, isPrefix := r.Prefix()
 	otherPrefix, _ := other.Prefix()
-	return r == other || (isPrefix && r.Kind == other.Kind && strings.HasPrefix(otherPrefix, prefix))
+	coversByPrefix := isPrefix && r.Kind == other.Kind && strings.HasPrefix(otherPrefix, prefix)
+	return r == other || coversByPrefix
 }
 
 // Overlaps reports whether two rules can apply to the same request.
@@ -99,8 +100,8 @@ func (a ACL) Overlaps(b ACL) bool {
 		x.Deny = false // Allows is false for every DENY rule, but only the operations matter here.
 		return x.Allows(y.Operation, x.Resource)
 	}
-	samePrincipal := a.Principal == b.Principal || a.Principal == AnyUser || b.Principal == AnyUser
-	if !samePrincipal {
+	shareAPrincipal := a.Principal == b.Principal || a.Principal == AnyUser || b.Principal == AnyUser
+	if !shareAPrincipal {
 		return false
 	}
 	shareAResource := a.Covers(b.Resource) || b.Covers(a.Resource)
@@ -122,7 +123,8 @@ func (r Resource) Words() string {
 		return "the cluster"
 	}
 	words := fmt.Sprintf("%s %q", strings.ReplaceAll(string(r.Kind), "_", " "), r.Glob())
-	if !r.Prefixed && r.Name != Wildcard && strings.HasSuffix(r.Name, "*") {
+	onlyLooksLikePrefix := !r.Prefixed && r.Name != Wildcard && strings.HasSuffix(r.Name, "*")
+	if onlyLooksLikePrefix {
 		words += " (literal)"
 	}
 	return words

@@ -33,8 +33,9 @@ func (a *Authorizer) On(r Resource) ResourceACLs {
 	if !isPrefix {
 		acls = append(acls, a.byResource[r]...)
 	}
-	for end := range len(name) {
-		acls = append(acls, a.byResource[Resource{Kind: r.Kind, Name: name[:end+1], Prefixed: true}]...)
+	for length := 1; length <= len(name); length++ {
+		prefix := Resource{Kind: r.Kind, Name: name[:length], Prefixed: true}
+		acls = append(acls, a.byResource[prefix]...)
 	}
 	return acls
 }
@@ -115,8 +116,8 @@ func (acls ResourceACLs) Allow(principal string, op Operation) bool {
 	return slices.ContainsFunc(acls, func(acl ACL) bool { return acls.takesEffect(acl, principal, op) })
 }
 
-// Principals returns the principal of each ACL that allows an operation, unless another ACL denies it. The result is
-// sorted and never nil.
+// Principals returns the principals that have an ALLOW rule for an operation, unless a DENY rule overrides that rule.
+// The result is sorted and never nil.
 func (acls ResourceACLs) Principals(op Operation) []string {
 	effective := lists.Filter(acls, func(acl ACL) bool { return acls.takesEffect(acl, acl.Principal, op) })
 	principals := lists.Map(effective, func(acl ACL) string { return acl.Principal })
@@ -142,6 +143,7 @@ func (a *Access) VitalPrincipals() []string {
 	if a == nil {
 		return nil
 	}
+	// Brokers need ClusterAction to replicate, so any principal with that right may be a broker.
 	brokers := NewAuthorizer(a.ACLs).On(WholeCluster).Principals(OpClusterAction)
 	return lists.SortedUnique(append(brokers, a.OwnPrincipals()...))
 }

@@ -67,7 +67,8 @@ func writeLines(w io.Writer, text []byte) error {
 			depth--
 		case c == ',':
 			followsObject := text[i-1] == '}'
-			if followsObject && depth < partitionDepth {
+			isOutsidePartition := depth < partitionDepth
+			if followsObject && isOutsidePartition {
 				out.WriteByte('\n')
 			}
 		}
@@ -116,6 +117,8 @@ func Decode(r io.Reader, name string) (*Snapshot, []string, error) {
 	return s, warnings, nil
 }
 
+// decode parses a document strictly at first, because only an error reveals an unknown field. If there is such a
+// field, decode warns of it, and parses the document again while ignoring unknown fields.
 func decode(text []byte) (*Snapshot, []string, error) {
 	var warnings []string
 	s, err := unmarshal(text, jsonv2.RejectUnknownMembers(true))
@@ -172,10 +175,12 @@ var topicDocuments = sync.Pool{New: func() any { return &topicDocument{} }}
 func unmarshalTopic(text []byte, at span, options jsonv2.Options) (Topic, error) {
 	doc := topicDocuments.Get().(*topicDocument)
 	defer topicDocuments.Put(doc)
+	// Erase the earlier topic, but keep the memory of its partition list.
 	clear(doc.Partitions)
 	*doc = topicDocument{Partitions: doc.Partitions[:0]}
 	if err := jsonv2.Unmarshal(text[at.start:at.end], doc, options); err != nil {
 		if invalid, ok := errors.AsType[*jsonv2.SemanticError](err); ok {
+			// The error's position is relative to the topic. Make it relative to the whole document.
 			invalid.ByteOffset += at.start
 			invalid.JSONPointer = "/topics" + invalid.JSONPointer
 		}

@@ -83,8 +83,8 @@ type ConfigConflict struct {
 	Advice string
 }
 
-// ConfigConflicts returns the reasons why Kafka would refuse a combination of topic configs that
-// are each valid alone (LogConfig.validateTopicLogConfigValues). wasTiered says whether the topic
+// ConfigConflicts returns the reasons why Kafka would refuse topic configs in combination, although
+// each is valid alone (LogConfig.validateTopicLogConfigValues). wasTiered says whether the topic
 // uses tiered storage before the change. Unknown values cause no conflict.
 func ConfigConflicts(configs ConfigLookup, wasTiered bool) []ConfigConflict {
 	var out []ConfigConflict
@@ -123,7 +123,7 @@ func ConfigConflicts(configs ConfigLookup, wasTiered bool) []ConfigConflict {
 		copyLagConflicts(configs, RemoteCopyLagBytes, LocalRetentionBytes, RetentionBytes))
 }
 
-// Retention configs have these special values.
+// Retention configs have these special values. Both are negative, so any value above unlimited is a real limit.
 const (
 	unlimited = -1
 	// sameAsTotal makes a local retention equal to the topic's total retention.
@@ -163,7 +163,8 @@ func localRetentionConflicts(configs ConfigLookup, localKey, totalKey string) []
 		return nil
 	}
 	values := fmt.Sprintf("%s is %d, and %s is %d.", localKey, local, totalKey, total)
-	keepsMoreLocally := total > unlimited && (local == unlimited || local > total)
+	hasTotalLimit := total > unlimited
+	keepsMoreLocally := hasTotalLimit && (local == unlimited || local > total)
 	switch {
 	case keepsMoreLocally:
 		return []ConfigConflict{{

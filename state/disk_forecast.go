@@ -146,7 +146,8 @@ func (f *DiskForecast) eachDisk(p *Partition, id BrokerID, path string, visit fu
 }
 
 // subtractLive subtracts the current size of a partition's replicas from Disk.Planned, so that only other files remain
-// counted. If the disk's capacity is declared, it adds that size to Disk.Used instead.
+// counted. A disk with a declared capacity starts out empty, so there is nothing to subtract. For such a disk, the
+// size is added to Disk.Used instead.
 func (f *DiskForecast) subtractLive(p *Partition) {
 	subtract := func(id BrokerID, path string, bytes int64) {
 		f.eachDisk(p, id, path, func(d *Disk) {
@@ -186,18 +187,18 @@ func (f *DiskForecast) markUnknownSize(live, planned *Partition) {
 
 // addPlanned adds the replicas of a planned topic, and their growth. The live topic can be nil.
 func (f *DiskForecast) addPlanned(in *Inheritance, live, planned *Topic) {
-	partitions, isChanged := growthOfTopic(in, live, planned)
-	markBriefRates(partitions, live, f.trafficPeriod)
+	growths, isChanged := growthOfTopic(in, live, planned)
+	markBriefRates(growths, live, f.trafficPeriod)
 	for i := range planned.Partitions {
 		p := &planned.Partitions[i]
 		for _, id := range p.Replicas {
 			finalDir := cmp.Or(p.Future[id].Path, p.LogDirs.On(id))
 			f.eachDisk(p, id, finalDir, func(d *Disk) {
 				d.Planned += p.Size.Bytes
-				changesSize := partitions != nil && partitions[i] != (growth{})
+				changesSize := growths != nil && growths[i] != (growth{})
 				if changesSize {
 					isLeaving := slices.Contains(p.Removing, id)
-					d.addGrowth(topicOnDisk{name: planned.Name, isChanged: isChanged}, &partitions[i], isLeaving)
+					d.addGrowth(topicOnDisk{name: planned.Name, isChanged: isChanged}, &growths[i], isLeaving)
 				}
 			})
 		}
@@ -211,6 +212,7 @@ func (d *Disk) addGrowth(topic topicOnDisk, g *growth, isLeaving bool) {
 		g = new(*g) // The partition's other replicas share g, so change a copy.
 		g.trend.bytes = g.trend.after(Day)
 	}
+	// Replicas are added topic by topic, so only the last entry can belong to this topic.
 	if len(d.topics) == 0 || d.topics[len(d.topics)-1].name != topic.name {
 		d.topics = append(d.topics, topic)
 	}
@@ -218,18 +220,18 @@ func (d *Disk) addGrowth(topic topicOnDisk, g *growth, isLeaving bool) {
 	last.replicas = append(last.replicas, g)
 }
 
-// growthAfter returns the change in bytes after the given time. A ramp is the growth of one replica, and the function
-// counts selects the ramps to include.
+// growthAfter returns the change in bytes after the given time. A ramp is one replica's change in size at a constant
+// speed. The function include selects the ramps that count.
 //
 // A log at its retention limit grows in cycles: it gains a segment, and then Kafka deletes one. The partitions of one
 // topic peak at about the same time, but different topics do not. So only the topic with the largest cycle counts.
-func (d *Disk) growthAfter(elapsed time.Duration, counts func(ramp) bool) int64 {
+func (d *Disk) growthAfter(elapsed time.Duration, include func(ramp) bool) int64 {
 	var lasting, largestCycle float64
 	for i := range d.topics {
 		cycle := 0.0
 		for _, g := range d.topics[i].replicas {
 			r, _ := g.at(elapsed)
-			if !counts(r) {
+			if !include(r) {
 				continue
 			}
 			if g.isCyclic {
@@ -280,7 +282,7 @@ func (d *Disk) WithBriefRatesFor(limit time.Duration) *Disk {
 			}
 			short := *g
 			short.trend.bytes = g.trend.after(limit)
-			short.basis = max(g.basis, BriefRates)
+			short.basis = max(g.basis, BriefRates) // A higher Basis is less certain.
 			return &short
 		})
 	}
@@ -312,8 +314,9 @@ func (d *Disk) Growing(period time.Duration) (topics []TopicGrowth) {
 			r, basis := g.at(period)
 			bytes += r.after(period)
 			sum.BytesPerSecond += int64(r.rate)
-			sum.SpeedUnknown = sum.SpeedUnknown || (r.bytes > 0 && r.rate == 0)
-			sum.Basis = max(sum.Basis, basis)
+			growsAtUnknownSpeed := r.bytes > 0 && r.rate == 0
+			sum.SpeedUnknown = sum.SpeedUnknown || growsAtUnknownSpeed
+			sum.Basis = max(sum.Basis, basis) // The least certain one counts.
 		}
 		if bytes > 0 {
 			sum.Bytes = wholeBytes(math.Ceil(bytes))

@@ -9,8 +9,8 @@ import (
 // This file has the JSON format of a snapshot, which docs/schemas/snapshot.schema.json describes, and the
 // conversions from and to Snapshot. Pointers distinguish a missing value from 0 or false.
 
-// snapshotDocument is a Snapshot in JSON. T is topicDocument for writing. For reading it is span,
-// so that the topics can be parsed later, in parallel.
+// snapshotDocument is a Snapshot in JSON. T is topicDocument for writing. For reading it is span, which has only a
+// topic's position in the text. The topics can then be parsed later, in parallel.
 type snapshotDocument[T topicDocument | span] struct {
 	Format          string               `json:"format"`
 	Version         int                  `json:"version"`
@@ -197,6 +197,7 @@ func (doc *snapshotDocument[T]) checkRequiredFields() error {
 	return nil
 }
 
+// withoutTopics converts everything except the topics. Call checkRequiredFields first.
 func (doc *snapshotDocument[T]) withoutTopics() *Snapshot {
 	s := &Snapshot{
 		ClusterID:       doc.ClusterID,
@@ -226,7 +227,7 @@ func (b *brokerDocument) broker() Broker {
 		Host:         b.Host,
 		Port:         b.Port,
 		Alive:        *b.Alive,
-		Unregistered: b.Unregistered && !*b.Alive,
+		Unregistered: b.Unregistered && !*b.Alive, // A live broker is always registered.
 		Cordoned:     b.Cordoned,
 		Config:       b.Config,
 	}

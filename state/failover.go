@@ -112,8 +112,9 @@ func (s *Snapshot) MostLeaders(layout *Snapshot) (most int, failed BrokerID) {
 	for p := range live.partitions(s, layout) {
 		leader := p.replicas[0]
 		leads[leader]++
-		if p.electable > 1 {
-			successors[leader] = append(successors[leader], p.replicas[1])
+		if hasSuccessor := p.electable > 1; hasSuccessor {
+			successor := p.replicas[1]
+			successors[leader] = append(successors[leader], successor)
 		}
 	}
 	failed = live.brokers[0].ID
@@ -195,18 +196,19 @@ func (live *liveBrokers) partitions(measured, layout *Snapshot) iter.Seq[partiti
 		var pt partitionTraffic
 		unmeasured := &Partition{}
 		for _, topic := range layout.Topics {
-			existing := cmp.Or(measured.Topic(topic.Name), &Topic{}).Partitions
+			measuredPartitions := cmp.Or(measured.Topic(topic.Name), &Topic{}).Partitions
 			for i := range topic.Partitions {
-				was, p := unmeasured, &topic.Partitions[i]
-				if i < len(existing) {
-					was = &existing[i]
+				p := &topic.Partitions[i]
+				asMeasured := unmeasured
+				if i < len(measuredPartitions) {
+					asMeasured = &measuredPartitions[i]
 				}
 				pt = partitionTraffic{
-					write:    was.WriteRate.BytesPerSecond,
-					read:     was.ReadRate.BytesPerSecond,
+					write:    asMeasured.WriteRate.BytesPerSecond,
+					read:     asMeasured.ReadRate.BytesPerSecond,
 					replicas: pt.replicas[:0],
 				}
-				live.addReplicas(&pt, was, p)
+				live.addReplicas(&pt, asMeasured, p)
 				hasLeader := p.Leader != NoLeader && pt.electable > 0
 				if hasLeader && !yield(pt) {
 					return
@@ -217,9 +219,9 @@ func (live *liveBrokers) partitions(measured, layout *Snapshot) iter.Seq[partiti
 }
 
 // addReplicas fills pt.replicas with the replicas that p has after any move in flight. The argument
-// was is the same partition at the time of the measurement. A follower that was lagging at that
+// asMeasured is the same partition at the time of the measurement. A follower that was lagging at that
 // time counts as still lagging, so that a plan gets no credit for its catching up.
-func (live *liveBrokers) addReplicas(pt *partitionTraffic, was, p *Partition) {
+func (live *liveBrokers) addReplicas(pt *partitionTraffic, asMeasured, p *Partition) {
 	for _, id := range p.Target() {
 		at, isAlive := live.indexOf(id)
 		if !isAlive {
@@ -228,8 +230,8 @@ func (live *liveBrokers) addReplicas(pt *partitionTraffic, was, p *Partition) {
 		b := live.brokers[at]
 		state := b.ReplicaState(p)
 		measuredState := state
-		if was != p {
-			measuredState = b.ReplicaState(was)
+		if asMeasured != p {
+			measuredState = b.ReplicaState(asMeasured)
 		}
 		switch {
 		case state.CanLead() && id == p.Leader:
@@ -263,7 +265,7 @@ func newTraffic(measured, layout *Snapshot) *traffic {
 	for pt := range live.partitions(measured, layout) {
 		pt.replicas = slices.Clone(pt.replicas)
 		leader := pt.replicas[0]
-		t.sends[leader] += pt.rate(len(pt.replicas))
+		t.sends[leader] += pt.sendRate(len(pt.replicas))
 		for _, at := range pt.replicas {
 			t.partitionsOn[at] = append(t.partitionsOn[at], &pt)
 		}
@@ -271,9 +273,12 @@ func newTraffic(measured, layout *Snapshot) *traffic {
 	return t
 }
 
-// rate returns the bytes per second that the leader sends if the given number of replicas is
+// sendRate returns the bytes per second that the leader sends if the given number of replicas is
 // online: the reads to consumers, and the writes to each follower.
-func (pt *partitionTraffic) rate(replicas int) int64 { return pt.read + pt.write*int64(replicas-1) }
+func (pt *partitionTraffic) sendRate(replicas int) int64 {
+	followers := int64(replicas - 1)
+	return pt.read + pt.write*followers
+}
 
 // sendsWithout returns the bytes per second that each broker sends after the given brokers have
 // failed. Kafka elects the first replica of a partition that is alive and in sync.
@@ -311,7 +316,7 @@ func (pt *partitionTraffic) addTo(sends []int64, down []bool, sign int64) {
 		}
 	}
 	if leader >= 0 {
-		sends[leader] += sign * pt.rate(online)
+		sends[leader] += sign * pt.sendRate(online)
 	}
 }
 

@@ -10,6 +10,9 @@ import (
 
 // This file forecasts the size of partitions from their write rates and their retention. disk_forecast.go sums the
 // forecasts per disk.
+//
+// Retention.Local limits how much a broker keeps on its own disk. Kafka deletes only whole segments, so a log can
+// exceed that limit by one segment. The limit plus one segment is the log's peak. A limit that is not set is +Inf.
 
 const (
 	// ForecastPeriod is how far a forecast looks ahead.
@@ -18,6 +21,8 @@ const (
 	surgePeriod = 6 * time.Hour
 	// briefPeriod is how long a write rate must have been measured to say something about the coming months.
 	briefPeriod = time.Hour
+	// nearLimit is the fraction of its retention limit from which a log counts as having reached that limit.
+	nearLimit = 0.9
 )
 
 // Basis is the evidence for a forecast. A higher value is less certain.
@@ -76,16 +81,16 @@ func growthOfTopic(in *Inheritance, live, planned *Topic) (partitions []growth, 
 	if planned.Config == nil {
 		return nil, false
 	}
-	now := in.RetentionOf(planned)
+	next := in.RetentionOf(planned)
 	followsRetention := !Compacts(in.Assumed(planned, CleanupPolicy)) && !planned.isPurgedByOwner()
 	if live == nil || len(live.Partitions) == 0 {
 		if !followsRetention {
 			return nil, true
 		}
-		return slices.Repeat([]growth{growthOfNewTopic(planned, now)}, len(planned.Partitions)), true
+		return slices.Repeat([]growth{growthOfNewTopic(planned, next)}, len(planned.Partitions)), true
 	}
-	was := in.RetentionOf(live)
-	isChanged = was != now || len(planned.Partitions) != len(live.Partitions)
+	old := in.RetentionOf(live)
+	isChanged = old != next || len(planned.Partitions) != len(live.Partitions)
 	if !isChanged && !live.HasRates() {
 		return nil, false
 	}
@@ -93,12 +98,12 @@ func growthOfTopic(in *Inheritance, live, planned *Topic) (partitions []growth, 
 	for i := range partitions {
 		switch exists := i < len(live.Partitions); {
 		case exists && followsRetention:
-			partitions[i] = growthOf(&live.Partitions[i], was, now)
-			partitions[i].addSurge(&live.Partitions[i], now)
+			partitions[i] = growthOf(&live.Partitions[i], old, next)
+			partitions[i].addSurge(&live.Partitions[i], next)
 		case exists && live.Partitions[i].hasMeanRate(): // A compacted or purged log has no trend, but it can surge.
-			partitions[i].addSurge(&live.Partitions[i], now)
+			partitions[i].addSurge(&live.Partitions[i], next)
 		case followsRetention: // The partition is new.
-			partitions[i] = growthOfAdded(&live.Partitions[0], was, now)
+			partitions[i] = growthOfAdded(&live.Partitions[0], old, next)
 		}
 	}
 	return partitions, isChanged
@@ -109,7 +114,8 @@ func growthOfTopic(in *Inheritance, live, planned *Topic) (partitions []growth, 
 func markBriefRates(partitions []growth, live *Topic, period time.Duration) {
 	for i := range partitions {
 		g := &partitions[i]
-		if g.trend.rate == 0 || g.basis == SizesOnly {
+		followsMeasuredRate := g.trend.rate != 0 && g.basis != SizesOnly
+		if !followsMeasuredRate {
 			continue
 		}
 		measured := &live.Partitions[0] // A new partition is forecast from the first one.
@@ -128,21 +134,22 @@ func (t *Topic) isPurgedByOwner() bool {
 	return t.Name == "__share_group_state" || strings.HasSuffix(t.Name, "-repartition")
 }
 
-// growthOf forecasts an existing partition. Its last two arguments are the retention under which the
-// partition was measured, and the retention that it will have.
-func growthOf(p *Partition, was, now Retention) growth {
+// growthOf forecasts an existing partition. The partition was measured under the old retention, and will have the
+// next retention.
+func growthOf(p *Partition, old, next Retention) growth {
 	if !p.Size.Known {
 		return growth{}
 	}
 	size, rate := float64(p.Size.Bytes), float64(p.WriteRate.BytesPerSecond)
-	g := growth{trend: ramp{bytes: now.peakAt(rate) - size, rate: rate}}
-	if p.hasSteadyRate(was) {
-		isFirstSegment := p.Offsets != nil && p.Offsets.Earliest == 0 && size < now.Segment.Bytes
-		segmentsGrow := now.Segment.BytesAt(rate) > was.Segment.BytesAt(rate)
-		isNearLimit := size >= 0.9*now.Local.BytesAt(rate)
+	g := growth{trend: ramp{bytes: next.peakAt(rate) - size, rate: rate}}
+	if p.hasSteadyRate(old) {
+		isFirstSegment := p.Offsets != nil && p.Offsets.Earliest == 0 && size < next.Segment.Bytes
+		segmentsGrow := next.Segment.BytesAt(rate) > old.Segment.BytesAt(rate)
+		isNearLimit := size >= nearLimit*next.Local.BytesAt(rate)
+		// Even near the limit, the growth is lasting while the log fills its first segment, or if segments get larger.
 		g.isCyclic = isNearLimit && !isFirstSegment && !segmentsGrow
 	} else {
-		g = guessedGrowth(p, was.Local, now)
+		g = guessedGrowth(p, old.Local, next)
 	}
 	if g.trend.bytes > 0 {
 		g.trend.bytes = g.trend.after(ForecastPeriod)
@@ -150,10 +157,10 @@ func growthOf(p *Partition, was, now Retention) growth {
 	}
 	// The trend is down. But a low rate can come from a quiet hour. So a partition is expected to shrink only as far
 	// as its retention forces it.
-	kept := min(size, now.peak())
-	hadTimeLimit := !math.IsInf(was.Local.Seconds, 1)
-	if hadTimeLimit && now.Local.Seconds < was.Local.Seconds {
-		kept = min(kept, size*now.Local.Seconds/was.Local.Seconds)
+	kept := min(size, next.peak())
+	hadTimeLimit := !math.IsInf(old.Local.Seconds, 1)
+	if hadTimeLimit && next.Local.Seconds < old.Local.Seconds {
+		kept = min(kept, size*next.Local.Seconds/old.Local.Seconds)
 	}
 	forcedChange := kept - size
 	smallerLoss := max(g.trend.bytes, forcedChange) // Both are negative, or 0.
@@ -162,26 +169,26 @@ func growthOf(p *Partition, was, now Retention) growth {
 
 // guessedGrowth forecasts a partition without a steady write rate. It assumes that the partition has reached the size
 // that the old limit allows, so only a change of the limit changes its size.
-func guessedGrowth(p *Partition, was Limit, now Retention) growth {
+func guessedGrowth(p *Partition, old Limit, next Retention) growth {
 	size, rate := float64(p.Size.Bytes), float64(p.WriteRate.BytesPerSecond)
-	if was == now.Local || size == 0 {
+	if old == next.Local || size == 0 {
 		return growth{}
 	}
-	room := now.peak() - size // It is negative if the log exceeds the new size limit, and +Inf without such a limit.
-	addedSeconds := now.Local.Seconds - was.Seconds
-	sizeLimitRises := now.Local.Bytes > was.Bytes && !math.IsInf(room, 1)
-	timeLimitRises := now.Local.Seconds > was.Seconds
-	hadTimeLimit := was.Seconds > 0 && !math.IsInf(was.Seconds, 1)
-	rateImpliesLargerLog := rate*was.Seconds > size
+	room := next.peak() - size // It is negative if the log exceeds the new size limit, and +Inf without such a limit.
+	addedSeconds := next.Local.Seconds - old.Seconds
+	sizeLimitRises := next.Local.Bytes > old.Bytes && !math.IsInf(room, 1)
+	timeLimitRises := next.Local.Seconds > old.Seconds
+	hadTimeLimit := old.Seconds > 0 && !math.IsInf(old.Seconds, 1)
+	rateImpliesLargerLog := rate*old.Seconds > size
 	switch {
-	case sizeLimitRises && was.IsReachedBy(p.Size):
+	case sizeLimitRises && old.IsReachedBy(p.Size):
 		// The log fills the new room at an unknown speed.
 		return growth{trend: ramp{bytes: room}, basis: SizesOnly}
 	case timeLimitRises && rateImpliesLargerLog:
 		// The log may be small because an application purges it. That is not certain, so use the measured rate anyway.
 		return growth{trend: ramp{bytes: min(rate*addedSeconds, room), rate: rate}, basis: UnsteadyRates}
 	case hadTimeLimit:
-		impliedRate := size / was.Seconds // The log holds the writes of the old retention time.
+		impliedRate := size / old.Seconds // The log holds the writes of the old retention time.
 		return growth{trend: ramp{bytes: min(impliedRate*addedSeconds, room), rate: impliedRate}, basis: SizesOnly}
 	}
 	return growth{trend: ramp{bytes: min(0, room)}} // The log shrinks to the new size limit, or stays as it is.
@@ -197,7 +204,7 @@ func (g *growth) addSurge(p *Partition, r Retention) {
 	size := float64(p.Size.Bytes)
 	if room := r.peakAt(rate) - size; room > 0 {
 		g.surge = ramp{bytes: min(room, rate*surgePeriod.Seconds()), rate: rate}
-		g.isCyclic = size >= 0.9*r.Local.BytesAt(rate)
+		g.isCyclic = size >= nearLimit*r.Local.BytesAt(rate)
 	}
 }
 
@@ -218,7 +225,8 @@ func (p *Partition) hasSteadyRate(r Retention) bool {
 	if coversDay || !mayBePurged {
 		return true
 	}
-	// Both the log and the measurement must then cover half of the retention time, or a day.
+	// The log may be purged. Trust the rate only if both the log and the measurement cover enough time: half of the
+	// retention time, but at most a day. A TrafficPeriod of 0 is unknown, and does not count against the rate.
 	neededSeconds := min(r.Local.Seconds/2, Day.Seconds())
 	secondsInLog := float64(p.Size.Bytes) / float64(max(1, p.WriteRate.BytesPerSecond))
 	isMeasuredBriefly := p.TrafficPeriod > 0 && p.TrafficPeriod.Seconds() <= neededSeconds
@@ -228,18 +236,18 @@ func (p *Partition) hasSteadyRate(r Retention) bool {
 // growthOfAdded forecasts a partition that is added to a live topic. The new partition takes over writes from the
 // existing ones. So the topic as a whole grows only if the existing partitions are at their size limit. sibling is one
 // of the existing partitions.
-func growthOfAdded(sibling *Partition, was, now Retention) growth {
+func growthOfAdded(sibling *Partition, old, next Retention) growth {
 	rate := float64(sibling.WriteRate.BytesPerSecond)
-	hasSizeLimit := !math.IsInf(now.peak(), 1)
+	hasSizeLimit := !math.IsInf(next.peak(), 1)
 	switch {
-	case !hasSizeLimit || !was.Local.IsReachedBy(sibling.Size):
+	case !hasSizeLimit || !old.Local.IsReachedBy(sibling.Size):
 		return growth{}
 	case !sibling.WriteRate.Known:
-		return growth{trend: ramp{bytes: now.peak()}, basis: SizesOnly}
+		return growth{trend: ramp{bytes: next.peak()}, basis: SizesOnly}
 	case rate == 0:
 		return growth{}
 	}
-	return growth{trend: ramp{bytes: now.Local.Bytes + now.Segment.BytesAt(rate), rate: rate}}
+	return growth{trend: ramp{bytes: next.Local.Bytes + next.Segment.BytesAt(rate), rate: rate}}
 }
 
 // growthOfNewTopic forecasts each partition of a new topic, which has no rate yet. The partition is expected to reach

@@ -56,7 +56,8 @@ func (p *Partition) IsMovingTo(replicas []BrokerID) bool {
 // ignores the replicas that a move is adding. To find out whether writes succeed, use
 // Snapshot.Writable, which counts them as Kafka does.
 func (p *Partition) UnderMinISR(minISR int) bool {
-	return len(p.ISR) < min(minISR, len(p.Replicas)-len(p.Adding))
+	replicasBeforeMove := len(p.Replicas) - len(p.Adding)
+	return len(p.ISR) < min(minISR, replicasBeforeMove)
 }
 
 // FirstLeaderless returns the id of the first partition without a leader, or -1.

@@ -82,8 +82,8 @@ func (in *Inheritance) find(key string) *ConfigValue {
 	var seen []ConfigValue
 	for i := range in.snapshot.Topics {
 		// A hosted cluster can force an override on a topic (see ConfigValue.Fixed). New topics
-		// probably get the same value, but that is not certain. So it is not used for retention
-		// keys, which decide whether records are deleted.
+		// probably get the same value, but that is not certain. So a forced value does not count as
+		// the default of a retention key, because those keys decide whether records are deleted.
 		v, isShown := in.snapshot.Topics[i].Config[key]
 		isForcedRetention := v.Fixed && IsRetentionKey(key)
 		if isShown && v.Source != SourceTopic && !isForcedRetention {
@@ -116,7 +116,8 @@ func (in *Inheritance) findBrokerValues(key string) (values []ConfigValue) {
 			values = append(values, b.TopicDefault(key))
 		}
 	}
-	if lists.All(values, func(v ConfigValue) bool { return v.Source == "" }) {
+	isUnknown := func(v ConfigValue) bool { return v.Source == "" }
+	if lists.All(values, isUnknown) {
 		return nil
 	}
 	return values
@@ -138,7 +139,7 @@ var retentionUnits = []struct {
 // unit. It returns the zero value if the broker's configs do not show it.
 func (b *Broker) TopicDefault(key string) ConfigValue {
 	k, _ := TopicConfigNamed(key)
-	hasOtherUnits := key == RetentionMs
+	hasOtherUnits := key == RetentionMs // A broker can also set its retention in minutes or hours.
 	if v, isShown := b.Config[k.Broker]; isShown || !hasOtherUnits {
 		return v
 	}

@@ -27,6 +27,9 @@ const Day = 24 * time.Hour
 // further in the future counts as wrong.
 const maxClockSkew = 5 * time.Minute
 
+// minSteadyPeriod is the shortest time that the records of a log must cover to show a steady rate.
+const minSteadyPeriod = time.Minute
+
 // FirstRecord is the first record of a log whose timestamp is at or after OffsetQuery.Since. At is
 // zero if the log has no such record.
 type FirstRecord struct {
@@ -64,8 +67,8 @@ func (s *Snapshot) RecentQueries(day FirstRecords) []OffsetQuery {
 	return s.queriesWhere(func(t *Topic, p *Partition, q *OffsetQuery) bool {
 		log := s.dayLog(t, p, day)
 		q.Since = s.TakenAt.Add(-log.age / 4)
-		q.Newest = log.shows == noneOfDay && t.Compacted() && log.hasRecords()
-		return log.shows == partOfDay || q.Newest
+		q.Newest = log.coverage == noneOfDay && t.Compacted() && log.hasRecords()
+		return log.coverage == partOfDay || q.Newest
 	})
 }
 
@@ -96,7 +99,7 @@ func (s *Snapshot) MeasureLastDay(day, recent FirstRecords, samples *Samples) {
 			recentRecord, isAnswered := recent[tp]
 			log.recent = recentRecord
 			var w writes
-			needsRecent := log.shows == partOfDay
+			needsRecent := log.coverage == partOfDay
 			if isAnswered || !needsRecent {
 				w = log.writes()
 			}
@@ -132,13 +135,13 @@ const (
 type dayLog struct {
 	topic *Topic
 	LogReading
-	shows coverage
+	coverage coverage
 	// first is the first record of the last day, and age is the time since its timestamp.
 	first FirstRecord
 	age   time.Duration
 	// recent is the answer to the log's query in Snapshot.RecentQueries.
 	recent FirstRecord
-	// uploaded is Positions.Uploaded.
+	// uploaded is the offset up to which the log is in tiered storage, or nil. See Positions.Uploaded.
 	uploaded *int64
 	sample   sample
 	// growth is how all sampled logs of the topic grew during the sample.
@@ -153,19 +156,19 @@ func (s *Snapshot) dayLog(t *Topic, p *Partition, day FirstRecords) dayLog {
 	l := dayLog{topic: t, LogReading: s.logOf(p), first: first, age: s.TakenAt.Sub(first.At), uploaded: p.Offsets.Uploaded}
 	switch {
 	case l.Latest == 0:
-		l.shows = wholeDay // Nothing was ever written.
+		l.coverage = wholeDay // Nothing was ever written.
 	case !t.allowsTimeLookup():
-		l.shows = notLookedUp
+		l.coverage = notLookedUp
 	case !isAnswered || first.Offset > l.Latest: // An offset past the end means that the log was truncated.
-		l.shows = unanswered
+		l.coverage = unanswered
 	case first.At.IsZero():
-		l.shows = noneOfDay
+		l.coverage = noneOfDay
 	case l.age < -maxClockSkew:
-		l.shows = futureTime
+		l.coverage = futureTime
 	case first.Offset > l.Earliest && !t.Compacted():
-		l.shows = wholeDay // An older record is still there, so retention has removed none of the day.
+		l.coverage = wholeDay // An older record is still there, so retention has removed none of the day.
 	default:
-		l.shows = partOfDay
+		l.coverage = partOfDay
 	}
 	return l
 }
@@ -173,10 +176,10 @@ func (s *Snapshot) dayLog(t *Topic, p *Partition, day FirstRecords) dayLog {
 func (l dayLog) hasRecords() bool { return l.Earliest < l.Latest }
 
 func (l dayLog) needsSample() bool {
-	if l.shows == partOfDay {
-		return l.hasRemovedRecords() || l.age < time.Minute
+	if l.coverage == partOfDay {
+		return l.hasRemovedRecords() || l.age < minSteadyPeriod
 	}
-	return l.shows != unanswered && l.shows != wholeDay
+	return l.coverage != unanswered && l.coverage != wholeDay
 }
 
 // hasRemovedRecords reports whether compaction or a purge has made a log's size a poor guide to the
@@ -193,7 +196,8 @@ func (l dayLog) isPurged() bool {
 		return false
 	}
 	retention := l.topic.shownRetention().Local.Seconds
-	return l.age.Seconds() < retention/2 && !l.isAtByteLimit()
+	isFarFromTimeLimit := l.age.Seconds() < retention/2
+	return isFarFromTimeLimit && !l.isAtByteLimit()
 }
 
 // isAtByteLimit reports whether the log is so large that retention by size may have shortened it.
@@ -210,8 +214,8 @@ type writes struct {
 
 // writes estimates the writes of the last day from the best evidence that the log offers.
 func (l dayLog) writes() writes {
-	isWritten := l.sample.records() > 0
-	switch l.shows {
+	sampleHasWrites := l.sample.records() > 0
+	switch l.coverage {
 	case wholeDay:
 		return writes{records: max(0, l.Latest-l.first.Offset), recordSize: l.meanRecordSize(), period: Day}
 	case partOfDay:
@@ -222,12 +226,12 @@ func (l dayLog) writes() writes {
 		}
 		return l.sampledWrites()
 	case noneOfDay:
-		if l.sample.isTaken() && !isWritten {
+		if l.sample.isTaken() && !sampleHasWrites {
 			return l.idleWrites()
 		}
 		return l.sampledWrites()
 	case futureTime:
-		if isWritten { // A sample without writes does not prove that the whole day had none.
+		if sampleHasWrites { // A sample without writes does not prove that the whole day had none.
 			return l.sampledWrites()
 		}
 	case unanswered:
@@ -244,20 +248,21 @@ func (l dayLog) partialWrites() writes {
 		period:      min(l.age, Day),
 		approximate: true,
 	}
-	isWritten := l.sample.records() > 0
+	sampleHasWrites := l.sample.records() > 0
 	if l.hasRemovedRecords() {
 		w.recordSize = l.growth.recordSize(l.LogReading)
 	}
-	isPurgedAndIdle := !l.topic.Compacted() && l.isPurged() && !isWritten
-	burstHasEnded := l.recent.At.IsZero() && !isWritten
+	isPurgedAndIdle := !l.topic.Compacted() && l.isPurged() && !sampleHasWrites
+	hasRecentRecord := !l.recent.At.IsZero()
+	burstHasEnded := !hasRecentRecord && !sampleHasWrites
 	switch {
 	case l.needsSample() && !l.sample.isTaken():
 		return writes{}
 	case burstHasEnded:
 		w.period = Day // The burst must not count as if it went on all day.
-	case l.age < time.Minute && isWritten:
+	case l.age < minSteadyPeriod && sampleHasWrites:
 		return l.sampledWrites()
-	case l.age < time.Minute, l.age < time.Hour && isPurgedAndIdle:
+	case l.age < minSteadyPeriod, l.age < time.Hour && isPurgedAndIdle:
 		w.period = Day // The log covers too little time to show a steady rate.
 	}
 	return w
@@ -284,7 +289,8 @@ func (l dayLog) idleWrites() writes {
 // lookup can be wrong, so the log's newest record decides. See Snapshot.RecentQueries.
 func (l dayLog) compactedWrites() writes {
 	newest := l.recent
-	if l.At.Sub(newest.At) < Day { // The lookup was wrong. Count the whole log as the day's writes.
+	ageOfNewest := l.At.Sub(newest.At)
+	if ageOfNewest < Day { // The lookup was wrong. Count the whole log as the day's writes.
 		return writes{records: l.Latest - l.Earliest, recordSize: l.meanRecordSize(), period: Day, approximate: true}
 	}
 	// The log is certainly idle only if nothing but a transaction marker follows the newest record.
@@ -307,7 +313,8 @@ func (l dayLog) localWrites() (writes, bool) {
 	)
 	retention := l.topic.shownRetention().Local.Seconds
 	hasUsableRetention := retention >= 1 && retention <= maxTrafficPeriod.Seconds()
-	isAtTimeLimit := hasUsableRetention && l.Earliest > 0 && !l.isAtByteLimit()
+	hasLostFirstRecords := l.Earliest > 0
+	isAtTimeLimit := hasUsableRetention && hasLostFirstRecords && !l.isAtByteLimit()
 	if !l.topic.Tiered() || !isAtTimeLimit {
 		return writes{}, false
 	}

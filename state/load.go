@@ -53,15 +53,15 @@ func (l *Load) add(p *Partition, broker BrokerID) {
 	case slices.Contains(p.Adding, broker):
 		l.Bytes += p.Copied[broker]
 	case p.Size.Known:
-		l.Bytes += p.Size.Bytes - p.LeftToCopy(broker)
+		l.Bytes += p.Size.Bytes - p.LeftToCopy(broker) // A replica that is out of sync can hold less than its leader.
 	default:
 		l.UnknownSizes++
 	}
 }
 
-// NetworkUsage returns the traffic of each live broker if the partitions of s are placed as in layout, which can be s
-// itself. Every replica receives the writes. The leader sends them to each follower, and the reads to consumers. The
-// copying of moves in flight is not included.
+// NetworkUsage returns the traffic of each live broker with the rates from s and the placement from layout. Both can
+// be the same snapshot. Every replica receives the writes. The leader sends the writes to each follower, and the reads
+// to consumers. The copying of moves in flight is not included.
 //
 // A sum is unknown if one of its partitions has an unknown rate. Without any rates, the
 // result is nil.
@@ -107,7 +107,8 @@ type networkSum struct{ in, out rateSum }
 // add adds the traffic of one partition, with the rates of the measured partition and the brokers of the placed one.
 func (sums networkSums) add(measured, placed *Partition) {
 	live := slices.DeleteFunc(slices.Clone(placed.Target()), func(id BrokerID) bool {
-		return sums[id] == nil || slices.Contains(placed.Offline, id)
+		isDown := sums[id] == nil
+		return isDown || slices.Contains(placed.Offline, id)
 	})
 	if placed.Leader == NoLeader || len(live) == 0 {
 		return // An offline partition has no traffic.

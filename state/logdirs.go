@@ -42,7 +42,7 @@ func (b *Broker) LogDir(path string) *LogDir {
 }
 
 // ReplicaDirs are the log dirs of a partition's replicas, sorted by broker. In JSON they are
-// an object with a path per broker id. A map per partition would take three times the memory.
+// an object with a path per broker id. In memory they are a slice, since a map would be three times as large.
 type ReplicaDirs []ReplicaDir
 
 // ReplicaDir is the log dir of one replica.
@@ -107,9 +107,9 @@ type AlterLogDir struct {
 	Path   string   `json:"path"`
 }
 
-// AddReplica records what a broker reports about its replica. logDirs is the number of that broker's log dirs. If there
-// is only one, the path is not stored.
-func (p *Partition) AddReplica(r ReplicaSize, logDirs int) {
+// AddReplica records what a broker reports about its replica. If that broker has only one log dir, the path is not
+// stored.
+func (p *Partition) AddReplica(r ReplicaSize, logDirCount int) {
 	if !slices.Contains(p.Replicas, r.Broker) {
 		return // The broker is about to delete this replica.
 	}
@@ -120,11 +120,11 @@ func (p *Partition) AddReplica(r ReplicaSize, logDirs int) {
 		p.Future[r.Broker] = FutureReplica{Path: r.Dir, Bytes: max(0, r.Bytes)}
 		return
 	}
-	if logDirs > 1 && p.LogDirs.On(r.Broker) == "" {
+	if logDirCount > 1 && p.LogDirs.On(r.Broker) == "" {
 		p.LogDirs = append(p.LogDirs, ReplicaDir{Broker: r.Broker, Path: r.Dir})
 		p.LogDirs.Sort()
 	}
-	if r.Bytes < 0 {
+	if isSizeUnknown := r.Bytes < 0; isSizeUnknown {
 		return
 	}
 	if r.Broker == p.Leader {
@@ -132,7 +132,7 @@ func (p *Partition) AddReplica(r ReplicaSize, logDirs int) {
 	}
 	isAdded := slices.Contains(p.Adding, r.Broker)
 	lags := !isAdded && !slices.Contains(p.ISR, r.Broker)
-	hasBegunCopy := isAdded && r.Bytes > 0 // For an added replica, a missing entry already means 0 bytes.
+	hasBegunCopy := isAdded && r.Bytes > 0 // For an added replica, a missing entry in Copied already means 0 bytes.
 	if lags || hasBegunCopy {
 		if p.Copied == nil {
 			p.Copied = map[BrokerID]int64{}

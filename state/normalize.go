@@ -153,8 +153,10 @@ func (p *Partition) checkFigures() error {
 		if o.Earliest < 0 || o.Latest < o.Earliest {
 			return fmt.Errorf("offsets cannot run from %d to %d", o.Earliest, o.Latest)
 		}
-		if start := o.firstReadable(); start < 0 || start > o.Earliest {
-			return fmt.Errorf("a log cannot start at %d if its local part starts at %d", start, o.Earliest)
+		// With tiered storage, a log can start before the part that is on the broker's disk.
+		start, localStart := o.firstReadable(), o.Earliest
+		if start < 0 || start > localStart {
+			return fmt.Errorf("a log cannot start at %d if its local part starts at %d", start, localStart)
 		}
 	}
 	for _, bytes := range p.Copied {
@@ -170,9 +172,9 @@ func (p *Partition) checkFigures() error {
 	return nil
 }
 
-// sortSet sorts a set of brokers, and checks that it has no duplicates and is a subset of among. An empty set becomes
+// sortSet sorts a set of brokers, and checks that it has no duplicates and only allowed brokers. An empty set becomes
 // nil. Errors call the set by the given name.
-func sortSet(name string, set *[]BrokerID, among []BrokerID) error {
+func sortSet(name string, set *[]BrokerID, allowed []BrokerID) error {
 	if len(*set) == 0 {
 		if *set != nil { // A normalized snapshot can be shared, so it must not be written to.
 			*set = nil
@@ -184,7 +186,7 @@ func sortSet(name string, set *[]BrokerID, among []BrokerID) error {
 		if i > 0 && b == (*set)[i-1] {
 			return fmt.Errorf("%s: broker %d is listed twice", name, b)
 		}
-		if b < 0 || !slices.Contains(among, b) {
+		if b < 0 || !slices.Contains(allowed, b) {
 			return fmt.Errorf("%s: broker %d is not a replica", name, b)
 		}
 	}

@@ -87,7 +87,9 @@ func (s *Snapshot) MovesUnknown() bool {
 }
 
 // DeniesMoves reports whether the cluster lacks or denies ListPartitionReassignments.
-func (s *Snapshot) DeniesMoves() bool { return s.Hosted().Lacks(ListReassignmentsAPI) }
+func (s *Snapshot) DeniesMoves() bool {
+	return s.Hosted().Lacks(ListReassignmentsAPI) // Hosted makes a denied request count as a lacking one.
+}
 
 // HostedFactor returns the replication factor of a topic in a cluster that places replicas itself,
 // or 0 if it is unknown. Such a cluster temporarily adds replicas when it moves a partition, and

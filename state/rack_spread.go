@@ -9,10 +9,9 @@ func EvenSpread(replicas, racks int) (least, most int) {
 }
 
 // IsEvenSpread reports whether a partition is spread evenly over sites, and evenly over the racks within each site.
-// ofReplicas has the rack of each replica. racks has all racks that could hold a replica, even if they hold none. The
-// function siteOf returns the site of a rack, or "" if there are no sites. The result is false if any replica has no
-// rack.
-func IsEvenSpread(ofReplicas []string, racks map[string]bool, siteOf func(rack string) string) bool {
+// replicaRacks has the rack of each replica. racks has all racks that could hold a replica, even if they hold none.
+// siteOf returns the site of a rack, or "" if there are no sites. The result is false if any replica has no rack.
+func IsEvenSpread(replicaRacks []string, racks map[string]bool, siteOf func(rack string) string) bool {
 	inSite := map[string]int{}
 	inRack := map[string]map[string]int{}
 	add := func(rack string, replicas int) {
@@ -26,7 +25,7 @@ func IsEvenSpread(ofReplicas []string, racks map[string]bool, siteOf func(rack s
 	for rack := range racks {
 		add(rack, 0)
 	}
-	for _, rack := range ofReplicas {
+	for _, rack := range replicaRacks {
 		if rack == "" {
 			return false
 		}
@@ -37,7 +36,7 @@ func IsEvenSpread(ofReplicas []string, racks map[string]bool, siteOf func(rack s
 			return false
 		}
 	}
-	return isEven(inSite, len(ofReplicas))
+	return isEven(inSite, len(replicaRacks))
 }
 
 // isEven reports whether replicas are spread evenly over racks or sites. held has the number of replicas per rack or

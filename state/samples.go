@@ -25,7 +25,7 @@ type logGrowth struct {
 }
 
 // recordSize returns the mean size of the new records in bytes. If there were none, it returns the
-// mean size of the records in the given log. It returns 0 if records were written, but compaction
+// mean size of the records in the given log. It returns 0, for unknown, if records were written, but compaction
 // or retention shrank the log at the same time and so hid their size.
 func (g logGrowth) recordSize(log LogReading) float64 {
 	switch {

@@ -82,12 +82,14 @@ type Snapshot struct {
 	// for is missing.
 	Values map[string]*ValueSet
 
-	// LastApplied starts with the last commit that a merge has applied. It is nil if that commit is unknown.
+	// LastApplied lists the commits that are in effect. Its first entry is the commit that a merge has applied most
+	// recently. It is nil if that commit is unknown.
 	//
 	// If a part of the configuration has errors in that commit, the part's last valid version stays in effect. The
 	// commits with such versions follow, the latest first.
 	LastApplied []AppliedCommit
 
+	// NotOffered has the features of Kafka that this cluster lacks.
 	NotOffered NotOffered
 
 	// TrafficPeriod is the requested averaging period of the rates, which ends at TakenAt. It is 0 if it is unknown.
@@ -153,8 +155,7 @@ type Topic struct {
 	// Config is nil if it could not be read.
 	Config map[string]ConfigValue
 
-	// RemoteLogDir means that brokers report data of the topic in a log dir that is not on their
-	// disks.
+	// RemoteLogDir means that brokers report a log dir outside their own disks, and the topic has data in it.
 	RemoteLogDir bool
 
 	// ShareGroups names the share groups that read the topic (KIP-932), sorted. It is read with the
@@ -187,7 +188,7 @@ type Partition struct {
 	ELR []BrokerID
 	// Size is the size of the leader's replica.
 	Size Size
-	// Skipped is the part of Size that a new replica is known not to copy; see SkipTieredConfig.
+	// Skipped is the part of Size that a new replica skips, because it is in tiered storage; see SkipTieredConfig.
 	Skipped int64
 
 	// Copied has the bytes that added or out-of-sync replicas already hold, if their brokers report

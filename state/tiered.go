@@ -88,6 +88,7 @@ func (t *Topic) RemoteRecords() (records int64, known bool) {
 		if p.Offsets == nil {
 			return 0, false
 		}
+		// Earliest is the first offset on the disks. If it is 0, no remote record can come before it.
 		isStartUnknown := p.Offsets.Start == nil && p.Offsets.Earliest > 0
 		if isStartUnknown {
 			return 0, false
@@ -104,12 +105,13 @@ func (t *Topic) RemoteSize() Size {
 	if remote == 0 {
 		return Size{Known: known}
 	}
-	// All local records of the topic count as one log that starts at offset 0.
-	local := LogReading{Size: t.Size()}
+	var localRecords int64
 	for i := range t.Partitions {
-		local.Latest += t.Partitions[i].Offsets.Latest - t.Partitions[i].Offsets.Earliest
+		localRecords += t.Partitions[i].Offsets.Latest - t.Partitions[i].Offsets.Earliest
 	}
-	return Size{Bytes: wholeBytes(float64(remote) * local.meanRecordSize()), Known: local.meanRecordSize() > 0}
+	// All local records of the topic count as one log that starts at offset 0.
+	recordSize := LogReading{Offsets: Offsets{Latest: localRecords}, Size: t.Size()}.meanRecordSize()
+	return Size{Bytes: wholeBytes(float64(remote) * recordSize), Known: recordSize > 0}
 }
 
 // WholeSize estimates the size of a partition including its records in tiered storage, as RemoteSize does.
@@ -141,7 +143,7 @@ func (t *Topic) RegrownSizes() (bytes []int64) {
 	for i := range t.Partitions {
 		p := &t.Partitions[i]
 		size := p.Size.Bytes
-		mayHaveSkipped := p.Offsets.Earliest > 0
+		mayHaveSkipped := p.Offsets.Earliest > 0 // A local log that starts at 0 has all records.
 		if mayHaveSkipped {
 			share := min(1, float64(p.Offsets.Latest)/float64(largest.Offsets.Latest))
 			size = max(size, int64(share*float64(largest.Size.Bytes)))

@@ -35,7 +35,7 @@ type TopicConfig struct {
 type ValidValues struct {
 	// Words lists the allowed values of a string, or of the items of a list.
 	Words []string
-	// Min and Max are the bounds of a number. They apply only if they differ. Max can be infinite.
+	// Min and Max are the bounds of a number. If Min equals Max, there are no bounds. Max can be infinite.
 	Min, Max float64
 	// The field Also is one more valid number outside of the bounds, or "".
 	Also string

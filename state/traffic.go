@@ -41,12 +41,12 @@ func KnownRate(n int64) Rate { return Rate{BytesPerSecond: n, Known: true} }
 type OffsetQuery struct {
 	TopicPartition
 	Leader BrokerID
-	// Tiered is the result of Topic.Tiered. For a tiered topic, the query asks for the first offset
+	// Tiered means that the topic uses tiered storage. The query then asks for the first offset
 	// on the leader's disk instead of the first offset overall.
 	Tiered bool
 
-	// SkipsTiered is the result of Snapshot.SkipsTiered. If Tiered is also set, the query also asks
-	// for Offsets.CopyFrom.
+	// SkipsTiered means that new replicas do not copy the records that are already in tiered storage. For a tiered
+	// topic, the query then also asks for Offsets.CopyFrom.
 	SkipsTiered bool
 
 	// Since is set only for a lookup by time; see FirstRecord.
@@ -212,7 +212,8 @@ func (s *Snapshot) MeasureTraffic(earlier *Snapshot, samples *Samples) {
 		if p.isOnAny(lowOnSpace) {
 			p.CurrentWriteRate = p.WriteRate
 		}
-		if was.Offsets.Committed != nil && p.Offsets.Committed != nil {
+		areGroupsKnown := was.Offsets.Committed != nil && p.Offsets.Committed != nil
+		if areGroupsKnown {
 			p.ReadRate = rateOf(recordsRead(was.Offsets, p.Offsets, period), size, period)
 		}
 		p.TrafficPeriod = s.TrafficPeriod
@@ -289,7 +290,8 @@ func recordsRead(before, after *Positions, elapsed time.Duration) int64 {
 		}
 		from = max(from, before.firstReadable())
 		to = min(to, after.Latest)
-		keepsUp := before.Latest-from <= normalLag && after.Latest-to <= normalLag
+		lagBefore, lagAfter := before.Latest-from, after.Latest-to
+		keepsUp := lagBefore <= normalLag && lagAfter <= normalLag
 		switch {
 		case to <= from: // The group is idle, or was rewound.
 		case keepsUp:

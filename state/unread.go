@@ -84,11 +84,11 @@ func CauseOf(err error) Cause {
 	isAny := func(kinds ...error) bool {
 		return slices.ContainsFunc(kinds, func(kind error) bool { return errors.Is(err, kind) })
 	}
-	noAnswer, ok := errors.AsType[*NoAnswerError](err)
+	noAnswer, isUnanswered := errors.AsType[*NoAnswerError](err)
 	switch {
 	case err == nil:
 		return ""
-	case ok:
+	case isUnanswered:
 		return noAnswer.Cause
 	case isAny(kerr.ClusterAuthorizationFailed, kerr.TopicAuthorizationFailed, kerr.GroupAuthorizationFailed),
 		errors.As(err, new(*MissingRightError)):
@@ -104,7 +104,7 @@ func CauseOf(err error) Cause {
 }
 
 // IsDenial reports whether a broker has said that it does not serve this request to this client.
-// Asking again does not help. Only a denial can make a request count as not offered.
+// Asking again does not help. Only after a denial can a caller conclude that the cluster does not offer the request.
 func (c Cause) IsDenial() bool { return c == CauseUnauthorized || c == CauseRejected }
 
 // IsConnectionFailure reports whether a broker that is listed as alive answers no request at all.
@@ -170,11 +170,12 @@ const (
 
 // partInfo describes a Part.
 type partInfo struct {
-	// The first two fields are the results of Part.Noun and Part.Of.
+	// The field noun completes "cannot read …".
 	noun string
-	of   string
+	// The field of is what the part belongs to: "topic", "broker", "group", or "" for the cluster.
+	of string
 	// The field needs is the right that the read requires. For a part of one topic or group,
-	// Unread.MissingRight replaces Wildcard with its name.
+	// Unread.MissingRight replaces Wildcard with the name of that topic or group.
 	needs Right
 }
 

@@ -104,7 +104,7 @@ func (q QuotaEntity) principal() string {
 // selectors returns the HCL attributes that select the entity. It returns nil if the entity is a
 // single user, because the block's label is then enough.
 func (q QuotaEntity) selectors() map[string]string {
-	if q.principal() == q.String() {
+	if isSingleUser := q.principal() == q.String(); isSingleUser {
 		return nil
 	}
 	selectors := map[string]string{}
@@ -125,14 +125,17 @@ func (q QuotaEntity) selectors() map[string]string {
 // keeps them in the broker resource with an empty name. ballast does not manage secrets, listeners
 // or throttles this way.
 var BrokerDefaults = &ValueKind{
-	Block:               "broker_defaults",
-	Noun:                "broker defaults",
-	Keys:                brokerDefaultKeys(),
-	InConfig:            true,
-	IsSingle:            true,
-	ToRead:              Right{Operation: OpDescribeConfigs},
-	ToWrite:             Right{Operation: OpAlterConfigs},
-	LeavesUndeclaredKey: func(k *ValueKey) bool { return k.Topic == "" },
+	Block:    "broker_defaults",
+	Noun:     "broker defaults",
+	Keys:     brokerDefaultKeys(),
+	InConfig: true,
+	IsSingle: true,
+	ToRead:   Right{Operation: OpDescribeConfigs},
+	ToWrite:  Right{Operation: OpAlterConfigs},
+	LeavesUndeclaredKey: func(k *ValueKey) bool {
+		isInheritedByTopics := k.Topic != ""
+		return !isInheritedByTopics
+	},
 }
 
 // ThreadCounts are the broker configs for numbers of threads. One change can at most double or
@@ -170,8 +173,8 @@ var dynamicConfigs = map[ConfigType][]string{
 
 // brokerDefaultKeys returns the keys of BrokerDefaults, sorted.
 func brokerDefaultKeys() (keys []ValueKey) {
-	add := func(name string, t ConfigType, topic string) {
-		key := ValueKey{Name: name, Type: t, Topic: topic}
+	add := func(name string, t ConfigType, topicConfig string) {
+		key := ValueKey{Name: name, Type: t, Topic: topicConfig}
 		switch {
 		case strings.HasSuffix(name, ".ms"):
 			key.Unit = Milliseconds

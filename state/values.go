@@ -37,8 +37,8 @@ type ValueKind struct {
 	// SelectorsOf returns the attributes that select the named entity, or nil if a label is enough.
 	// A kind with Selectors must set it.
 	SelectorsOf func(name string) map[string]string
-	// LeavesUndeclaredKey reports whether a key stays in the cluster if the block does not declare
-	// it. If the function is nil, all undeclared keys are removed.
+	// LeavesUndeclaredKey reports whether a key that the block does not declare stays in the cluster.
+	// If the function is nil, all undeclared keys are removed.
 	LeavesUndeclaredKey func(k *ValueKey) bool
 }
 
@@ -80,7 +80,7 @@ func (k *ValueKind) Key(name string) *ValueKey {
 	return nil
 }
 
-// Removes reports whether a key is removed from the cluster if the block does not declare it.
+// Removes reports whether leaving a key out of a block removes the key from the cluster.
 func (k *ValueKind) Removes(name string) bool {
 	key := k.Key(name)
 	if key == nil {
@@ -126,8 +126,8 @@ func (e Entity) Words() string {
 
 // Principal returns the principal that the entity belongs to, or "".
 func (e Entity) Principal() string {
-	if of := e.Kind().PrincipalOf; of != nil {
-		return of(e.Name)
+	if principalOf := e.Kind().PrincipalOf; principalOf != nil {
+		return principalOf(e.Name)
 	}
 	return ""
 }

@@ -33,7 +33,7 @@ func (c *Client) AddAccess(ctx context.Context, s *state.Snapshot) error {
 	acls, err := describeACLs(ctx, c.readFromAny())
 	switch {
 	case errors.Is(err, kerr.SecurityDisabled) || errors.Is(err, kerr.UnsupportedVersion):
-		s.Access = &state.Access{}
+		s.Access = &state.Access{Authorizer: false}
 	case err != nil:
 		unread := state.NewUnread(state.PartACLs, "", err)
 		s.Access = &state.Access{Authorizer: true, Unreadable: unread.Reason}
@@ -64,6 +64,7 @@ func describeACLs(ctx context.Context, from requester) ([]state.ACL, error) {
 		return acls, err
 	}
 	named, err := describeACLsOf(ctx, from, new(namedUsers))
+	// If the cluster refuses the second request, the ACLs keep their numbers.
 	if err != nil && !state.CauseOf(err).IsDenial() {
 		return nil, err
 	}
@@ -93,7 +94,7 @@ func withNames(acls, named []state.ACL) []state.ACL {
 		named[i].Principal = strings.Replace(named[i].Principal, "UserV2:", "User:", 1)
 	}
 	named = slices.DeleteFunc(state.SortedACLs(named), func(acl state.ACL) bool { return acl.Principal == state.AnyUser })
-	added := state.ACLsWithout(named, acls)
+	newNames := state.ACLsWithout(named, acls)
 	numbered := lists.Filter(state.ACLsWithout(acls, named), isNumbered)
 	countByRule := func(list []state.ACL) map[state.ACL]int {
 		counts := map[state.ACL]int{}
@@ -102,9 +103,10 @@ func withNames(acls, named []state.ACL) []state.ACL {
 		}
 		return counts
 	}
-	names, numbers := countByRule(added), countByRule(numbered)
-	replaced := lists.Filter(numbered, func(acl state.ACL) bool { return names[rule(acl)] >= numbers[rule(acl)] })
-	return state.SortedACLs(state.ACLsWithout(acls, replaced), added)
+	nameCount, numberCount := countByRule(newNames), countByRule(numbered)
+	hasNameForEachNumber := func(acl state.ACL) bool { return nameCount[rule(acl)] >= numberCount[rule(acl)] }
+	replaced := lists.Filter(numbered, hasNameForEachNumber)
+	return state.SortedACLs(state.ACLsWithout(acls, replaced), newNames)
 }
 
 // describeACLsOf reads the ACLs of one principal, or all ACLs if principal is nil.
@@ -256,7 +258,8 @@ func (c *Client) Principals(ctx context.Context) []string {
 	case s != nil && s.Mechanism == connection.GSSAPI:
 		// The default of sasl.kerberos.principal.to.local.rules shortens NAME/HOST@REALM to NAME.
 		full := s.Kerberos.Principal
-		names = []string{full[:strings.IndexAny(full, "/@")], full}
+		short := full[:strings.IndexAny(full, "/@")]
+		names = []string{short, full}
 	case s != nil:
 		names = []string{s.Username}
 	case c.opts.TLS != nil && len(c.opts.TLS.Certificates) > 0:

@@ -27,7 +27,7 @@ type AddressError struct {
 func (e *AddressError) Error() string {
 	const shownBrokers = 6
 	summary := "no broker answers at its advertised address"
-	if e.Snapshot == nil {
+	if isMisrouted := e.Snapshot == nil; isMisrouted {
 		summary = "advertised addresses lead to the wrong broker"
 	}
 	reasons := lists.Map(e.Failures, func(u state.Unread) string { return u.Reason })
@@ -41,7 +41,7 @@ func (c *Client) checkAddresses(ctx context.Context, s *state.Snapshot) error {
 	failures := make([]state.Unread, len(live))
 	inParallel(len(live), func(i int) {
 		name := fmt.Sprint(live[i].ID)
-		// Each broker is asked for its own log dirs, so that read shows whether its address works.
+		// Each broker is asked for its own log dirs. The outcome shows whether the broker's address works.
 		failures[i], _ = s.FindUnread(state.PartLogDirs, name)
 		if err := c.checkIdentity(ctx, s, live, &live[i]); err != nil {
 			failures[i] = state.NewUnread(state.PartLogDirs, name, err)

@@ -31,7 +31,7 @@ func (c *Client) agreedTopics(ctx context.Context, moves []state.OngoingReassign
 	began := time.Now()
 	for backoff := 50 * time.Millisecond; ; backoff = min(2*backoff, time.Second) {
 		s, from, other, err := c.topicsFromTwo(ctx)
-		if err != nil || other == nil {
+		if err != nil || other == nil { // If only one broker answers, there is nothing to compare.
 			return s, err
 		}
 		place := firstDifference(s, other, moves)
@@ -97,7 +97,7 @@ func (c *Client) topicsFromTwo(
 	askNext()
 	askNext()
 	began := time.Now()
-	var tooSlow <-chan time.Time
+	var tooSlow <-chan time.Time // It starts to tick with the first successful answer.
 	for pending > 0 {
 		select {
 		case a := <-answers:
@@ -116,7 +116,7 @@ func (c *Client) topicsFromTwo(
 				return first, from, a.snapshot, nil
 			}
 		case <-tooSlow:
-			hasAskedThird := pending > 1
+			hasAskedThird := pending > 1 // One broker has answered, and two more requests are open.
 			if hasAskedThird || len(unasked) == 0 {
 				return first, from, nil, nil
 			}
@@ -243,6 +243,7 @@ func firstDifference(a, b *state.Snapshot, moves []state.OngoingReassignment) st
 			return place
 		}
 	}
+	// At most one of the answers has more topics.
 	if extra := slices.Concat(a.Topics[common:], b.Topics[common:]); len(extra) > 0 {
 		return fmt.Sprintf("topic %q", extra[0].Name)
 	}

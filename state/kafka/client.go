@@ -48,13 +48,13 @@ type Client struct {
 	// versions has the API versions of the broker that answered first.
 	versions connection.Versions
 	brokers  *directory
-	// addresses has the HOST:PORT pairs that kafka-go bootstraps from for the journal.
+	// addresses has the bootstrap addresses for kafka-go, the client library that the journal uses.
 	addresses []string
 
 	// coordinators maps the name of a group to the state.BrokerID of the broker that listed it.
 	coordinators sync.Map
 
-	// controllerLimit is the time.Duration that LimitWaitForController has set.
+	// controllerLimit is how long to wait for a controller, in nanoseconds. LimitWaitForController sets it.
 	controllerLimit atomic.Int64
 	// controllerMissedAt is when a read has last found no controller, in Unix nanoseconds.
 	controllerMissedAt atomic.Int64
@@ -101,7 +101,7 @@ func Dial(ctx context.Context, o Options) (*Client, error) {
 	return c, nil
 }
 
-// findCluster returns the first bootstrap address that answers, with its list of brokers. The other
+// findCluster returns the first bootstrap broker that answers, and its metadata. The other bootstrap
 // addresses are not used again. They could lead to a different cluster, and most answers have no
 // cluster id that would reveal that.
 func findCluster(
@@ -138,7 +138,9 @@ func findCluster(
 		if mismatch, ok := errors.AsType[*OtherClusterError](a.err); ok {
 			other = mismatch
 		}
-		failed.Denied = failed.Denied && errors.As(a.err, new(*connection.DeniedError))
+		if _, isDenied := errors.AsType[*connection.DeniedError](a.err); !isDenied {
+			failed.Denied = false
+		}
 		failed.Reasons[a.index] = fmt.Sprintf("%s: %v", o.Bootstrap[a.index], a.err)
 	}
 	if other != nil {
@@ -150,10 +152,11 @@ func findCluster(
 // identifyCluster reads the brokers at one bootstrap address, and checks Options.ClusterID. Its
 // error does not repeat the address.
 func identifyCluster(ctx context.Context, b *connection.Broker, o Options) (*kmsg.MetadataResponse, error) {
-	resp, err := b.Read(ctx, metadataRequest([]string{}), o.Timeout)
+	noTopics := []string{} // A nil list would ask for all topics.
+	resp, err := b.Read(ctx, metadataRequest(noTopics), o.Timeout)
 	noAnswer, isNoAnswer := errors.AsType[*state.NoAnswerError](err)
 	switch {
-	case errors.Is(err, kerr.UnsupportedVersion):
+	case errors.Is(err, kerr.UnsupportedVersion): // Every broker supports Metadata, but controllers do not.
 		return nil, errors.New("this is the port of a KRaft controller; use a broker's")
 	case errors.Is(err, connection.ErrClosed) && noAnswer.Sent && o.SASL == nil:
 		return nil, fmt.Errorf("%w: this listener probably needs SASL, so add a sasl block", connection.ErrClosed)

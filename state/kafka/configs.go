@@ -27,23 +27,24 @@ func (c *Client) Configs(
 	batches := configBatches(resources)
 	values := make([]map[string]state.ConfigValue, len(resources))
 	errs := make([]error, len(resources))
-	failures := make([]error, len(batches))
+	requestErrs := make([]error, len(batches))
 	inParallel(len(batches), func(batch int) {
 		indexes := batches[batch]
 		broker := brokerOf(resources[indexes[0]])
 		results, err := describeConfigs(ctx, c.readFrom(broker), pick(resources, indexes), keys)
-		if broker == anyBroker {
-			failures[batch] = err
+		if broker == anyBroker { // If one particular broker fails, only its own resource gets the error.
+			requestErrs[batch] = err
 		}
 		for _, i := range indexes {
 			errs[i] = err
 		}
-		for k, result := range results {
-			values[indexes[k]] = result.values
-			errs[indexes[k]] = result.err
+		for inBatch, result := range results {
+			i := indexes[inBatch]
+			values[i] = result.values
+			errs[i] = result.err
 		}
 	})
-	return values, errs, cmp.Or(failures...)
+	return values, errs, cmp.Or(requestErrs...)
 }
 
 // configBatches splits the resources into requests, and returns their indexes for each request.
@@ -72,7 +73,8 @@ func (c *Client) ConfigsFrom(
 		found, err := describeConfigs(ctx, c.readFrom(id), batch, keys)
 		cancel()
 		if err != nil {
-			for range len(resources) - len(values) {
+			remaining := len(resources) - len(values)
+			for range remaining {
 				values = append(values, nil)
 				errs = append(errs, err)
 			}
@@ -89,6 +91,7 @@ func (c *Client) ConfigsFrom(
 // brokerOf returns the only broker that can read and change the configs of a resource, or
 // anyBroker.
 func brokerOf(resource state.ConfigResource) state.BrokerID {
+	// The cluster-wide defaults are a broker resource too, but its name is "" instead of an id.
 	id, err := strconv.ParseInt(resource.Name, 10, 32)
 	if err != nil || resource.Type != state.BrokerResource {
 		return anyBroker

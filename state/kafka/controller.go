@@ -26,8 +26,8 @@ import (
 // waits for an answer as long as any other read does, and tries again only for a few seconds.
 func (c *Client) LimitWaitForController(limit time.Duration) { c.controllerLimit.Store(int64(limit)) }
 
-// CheckController returns state.ErrNoController if the cluster has no working controller. It returns nil if that cannot
-// be found out, as on a cluster that denies or lacks the request.
+// CheckController returns state.ErrNoController if the cluster has no working controller. It tests that by listing
+// the moves in flight. It returns nil if it cannot find out, as on a cluster that denies or lacks that request.
 func (c *Client) CheckController(ctx context.Context) error {
 	if _, err := c.movesIfOffered(ctx); errors.Is(err, state.ErrNoController) {
 		return err
@@ -71,7 +71,8 @@ func (e deadControllerError) Unwrap() []error { return []error{e.error, kerr.Not
 // failoverErrors are the errors that brokers return while the controller is down or has just moved.
 var failoverErrors = []error{kerr.NotController, kerr.RequestTimedOut}
 
-// awaitController runs a read for the controller as LimitWaitForController describes.
+// awaitController runs a read that needs the controller. During a failover, it tries again every second until the
+// limit from LimitWaitForController is reached. With a limit of 0, it runs the read once.
 func (c *Client) awaitController(ctx context.Context, read func(context.Context) error) error {
 	limit := time.Duration(c.controllerLimit.Load())
 	if limit == 0 {
@@ -89,8 +90,9 @@ func (c *Client) awaitController(ctx context.Context, read func(context.Context)
 		previousErr = err
 		err = read(limited)
 	}
-	isMissing := isAny(err, failoverErrors) || state.CauseOf(err) == state.CauseTimeout
-	if isMissing && ctx.Err() == nil {
+	lacksController := isAny(err, failoverErrors) || state.CauseOf(err) == state.CauseTimeout
+	callerGaveUp := ctx.Err() != nil
+	if lacksController && !callerGaveUp {
 		// The limit may have cut the last attempt short, so the attempt before it says more.
 		return noController(cmp.Or(previousErr, err))
 	}
@@ -150,7 +152,7 @@ func (c *Client) checkZooKeeper(ctx context.Context, topics []state.Topic) error
 		ctx, cancel := context.WithTimeout(ctx, cmp.Or(time.Duration(c.controllerLimit.Load()), c.readTimeout()))
 		defer cancel()
 		select {
-		case result := <-c.zooKeeperProbe.DoChan("", probe):
+		case result := <-c.zooKeeperProbe.DoChan("", probe): // This joins the running probe, if there is one.
 			return result.Err
 		case <-ctx.Done():
 			return state.ErrNoController
@@ -163,8 +165,8 @@ func (c *Client) checkZooKeeper(ctx context.Context, topics []state.Topic) error
 // ZooKeeper. Other failures say nothing about ZooKeeper, and give nil.
 func (c *Client) probeZooKeeper(ctx context.Context, topics []state.ConfigResource) error {
 	const probeTimeout = 30 * time.Minute
-	_, id, err := c.liveBrokers(ctx)
-	controller := c.brokers.withID(id)
+	_, controllerID, err := c.liveBrokers(ctx)
+	controller := c.brokers.withID(controllerID)
 	if err != nil || controller == nil {
 		return nil
 	}

@@ -43,7 +43,7 @@ func (c *Client) committedOffsets(
 		defer mu.Unlock()
 		if offsets.err != nil && unread == nil {
 			unread = []state.Unread{state.NewUnread(state.PartGroupOffsets, group, offsets.err)}
-			stop()
+			stop() // One unread group makes the other answers useless.
 		}
 		for tp, offset := range offsets.committed {
 			if committed[tp] == nil {
@@ -107,9 +107,11 @@ func (c *Client) readGroupBatch(ctx context.Context, groups []string, add func(g
 			add(first, groupOffsets{err: err})
 			return
 		}
+		// The first group has its answer now, so each pass shortens the list.
 		var unanswered []string
 		for _, group := range groups {
-			if answer, isMentioned := answers[group]; isMentioned && !isAny(answer.err, coordinatorChanges) {
+			answer, isMentioned := answers[group]
+			if isMentioned && !isAny(answer.err, coordinatorChanges) {
 				add(group, answer)
 			} else {
 				unanswered = append(unanswered, group)
@@ -122,7 +124,7 @@ func (c *Client) readGroupBatch(ctx context.Context, groups []string, add func(g
 // fetchGroupOffsets sends one OffsetFetch request. Brokers before Kafka 3.0 answer only for the first group.
 func fetchGroupOffsets(ctx context.Context, from requester, groups []string) (map[string]groupOffsets, error) {
 	req := kmsg.NewPtrOffsetFetchRequest()
-	req.Group = groups[0]
+	req.Group = groups[0] // Old versions of the request send Group, and newer ones send Groups.
 	for _, name := range groups {
 		group := kmsg.NewOffsetFetchRequestGroup()
 		group.Group = name
@@ -185,7 +187,7 @@ func isOffsetUnknown(code int16) bool {
 func (c *Client) shareGroupOffsets(ctx context.Context, group string) (out groupOffsets, topics []string) {
 	req := &kmsg.DescribeShareGroupOffsetsRequest{Groups: []kmsg.DescribeShareGroupOffsetsRequestGroup{{GroupID: group}}}
 	out.err = c.readFromCoordinator(ctx, group, func(from requester) error {
-		out.committed, topics = map[state.TopicPartition]int64{}, nil
+		out.committed, topics = map[state.TopicPartition]int64{}, nil // A retry starts afresh.
 		resp, err := req.RequestWith(ctx, from)
 		if err != nil || len(resp.Groups) == 0 {
 			return cmp.Or(err, errGroupNotMentioned)

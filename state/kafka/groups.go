@@ -24,8 +24,9 @@ func (c *Client) ListGroups(ctx context.Context) ([]state.GroupListing, []state.
 	}
 	listed := make([][]state.GroupListing, len(live))
 	errs := make([]error, len(live))
+	temporary := []error{kerr.CoordinatorLoadInProgress, kerr.CoordinatorNotAvailable}
 	inParallel(len(live), func(i int) {
-		errs[i] = retryOn(ctx, []error{kerr.CoordinatorLoadInProgress, kerr.CoordinatorNotAvailable}, func(bool) (err error) {
+		errs[i] = retryOn(ctx, temporary, func(bool) (err error) {
 			listed[i], err = c.groupsOf(ctx, live[i])
 			return err
 		})
@@ -62,9 +63,9 @@ func (c *Client) groupsOf(ctx context.Context, id state.BrokerID) (list []state.
 }
 
 // DescribeGroups reads groups and their members from their coordinators. Each listing needs only a
-// name, except that share and streams groups also need their type. There is an error for each
-// group, such as kerr.GroupIDNotFound or kerr.GroupAuthorizationFailed. The last result is set only
-// if ctx has ended.
+// name, except that share and streams groups also need their type. The second result has an entry for each
+// group: nil, or an error such as kerr.GroupIDNotFound or kerr.GroupAuthorizationFailed. The last result is
+// set only if ctx has ended.
 func (c *Client) DescribeGroups(ctx context.Context, list []state.GroupListing) ([]state.Group, []error, error) {
 	mayExist := c.mayHaveGroups(ctx)
 	out := make([]state.Group, len(list))
@@ -106,9 +107,9 @@ func (c *Client) describeGroup(ctx context.Context, from requester, listing stat
 	if mayBeConsumerGroup && c.supports(kmsg.ConsumerGroupDescribe.Int16()) {
 		// Brokers that have the new protocol turned off refuse this request. The error of the first
 		// request is then more useful.
-		other, otherErr := describeConsumerGroup(ctx, from, listing.Name)
-		if otherErr == nil || isUnanswered(otherErr) {
-			return other, otherErr
+		consumer, consumerErr := describeConsumerGroup(ctx, from, listing.Name)
+		if consumerErr == nil || isUnanswered(consumerErr) {
+			return consumer, consumerErr
 		}
 	}
 	return state.Group{}, err

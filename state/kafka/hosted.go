@@ -29,7 +29,8 @@ func missingConfigs(s *state.Snapshot) []string {
 	}
 	var missing []string
 	for _, key := range state.OptionalConfigs {
-		if lists.All(s.Topics, func(t state.Topic) bool { return t.Config[key].Source == "" }) {
+		lacksKey := func(t state.Topic) bool { return t.Config[key].Source == "" }
+		if lists.All(s.Topics, lacksKey) {
 			missing = append(missing, key)
 		}
 	}
@@ -81,8 +82,8 @@ func inferMoves(s *state.Snapshot) {
 }
 
 // ReassignmentDenial finds out whether the cluster denies reassignments regardless of the client's
-// rights. If so, the first result is the cluster's refusal. If that cannot be found out, the second
-// result says why. Kafka cannot validate a reassignment without starting it, so ReassignmentDenial
+// rights. If so, denial is the cluster's refusal. If the check itself fails, err says why.
+// Kafka cannot validate a reassignment without starting it, so ReassignmentDenial
 // sends an empty request, which changes nothing.
 func (c *Client) ReassignmentDenial(ctx context.Context) (denial, err error) {
 	failure := c.readFromController(ctx, func(from requester) error {
@@ -121,14 +122,14 @@ func (c *Client) AddFixedOverrides(ctx context.Context, s *state.Snapshot) bool 
 		if !lists.All(topics, overridesKey) {
 			continue
 		}
-		resource := state.ConfigResource{Type: state.TopicResource, Name: topics[0].Name}
-		reset := state.AlterConfigs{Resource: resource, Changes: []state.ConfigChange{{Name: key}}}
 		// Apache Kafka also refuses to remove some retention configs, because the result would
 		// conflict with other configs. So a refusal proves nothing for these keys.
 		_, isApacheConfig := state.TopicConfigNamed(key)
 		if isApacheConfig && state.IsRetentionKey(key) {
 			continue
 		}
+		resource := state.ConfigResource{Type: state.TopicResource, Name: topics[0].Name}
+		reset := state.AlterConfigs{Resource: resource, Changes: []state.ConfigChange{{Name: key}}}
 		refusals, err := c.Refusals(ctx, Trial{Configs: []state.AlterConfigs{reset}})
 		if err != nil {
 			s.AddUnread(state.NewUnread(state.PartValidation, "", err))

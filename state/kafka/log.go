@@ -38,7 +38,7 @@ type Log struct {
 	// a request as too large.
 	batchBytes int
 
-	// The next three fields are the arguments of PlaceTopic.
+	// The next three fields say where a new topic gets its replicas. See PlaceTopic.
 	avoid  []state.BrokerID
 	siteOf func(rack string) string
 	hosted bool
@@ -175,14 +175,17 @@ func (l *Log) lockWith(ctx context.Context, c claim) error {
 
 // prepareLockAcrossFailover repeats prepareLock while a failover may be the reason why it fails.
 func (l *Log) prepareLockAcrossFailover(ctx context.Context, c claim) (holderReading, error) {
-	seen, topicErr := l.prepareLock(ctx)
+	holder, topicErr := l.prepareLock(ctx)
 	began := time.Now()
 	for {
-		failure := cmp.Or(topicErr, seen.err)
-		if !l.shouldAwaitFailover(c, failure, time.Since(began)) || sleep(ctx, time.Second) != nil {
-			return seen, topicErr
+		failure := cmp.Or(topicErr, holder.err)
+		if !l.shouldAwaitFailover(c, failure, time.Since(began)) {
+			return holder, topicErr
 		}
-		seen, topicErr = l.prepareLock(ctx)
+		if interrupted := sleep(ctx, time.Second) != nil; interrupted {
+			return holder, topicErr
+		}
+		holder, topicErr = l.prepareLock(ctx)
 	}
 }
 
@@ -202,7 +205,8 @@ func (l *Log) Held(ctx context.Context) error {
 	if l.lock == nil {
 		return fmt.Errorf("the lock of topic %q is not held", l.opts.Topic)
 	}
-	defer waits.Begin(ctx, "Kafka to confirm the lock of "+l.Name())()
+	endWait := waits.Begin(ctx, "Kafka to confirm the lock of "+l.Name())
+	defer endWait()
 	ctx, cancel := context.WithTimeout(ctx, failoverSessions*l.opts.Session)
 	defer cancel()
 	generation, err := l.lock.confirm(ctx)

@@ -126,15 +126,18 @@ func (c *logContents) latest() (last recordID, texts [][]byte) {
 		pieces   [][]byte
 		previous recordID
 	}
-	began := c.firstOffsets()
+	firstOffset := c.firstOffsets()
 	valid := map[recordID]record{}
 	bySequence := func(a, b messageID) int { return cmp.Compare(a.seq, b.seq) }
 	for _, id := range slices.SortedFunc(maps.Keys(c.messages), bySequence) {
-		previous := recordID{epoch: cmp.Or(c.messages[id].follows, id.epoch), seq: id.seq - 1}
+		// A message names the epoch of the previous record only if that differs from its own epoch.
+		previousEpoch := cmp.Or(c.messages[id].follows, id.epoch)
+		previous := recordID{epoch: previousEpoch, seq: id.seq - 1}
 		_, followsValid := valid[previous]
-		isInChain := id.seq == 1 || followsValid
-		isFirstPiece := id.index == 0
-		if !isFirstPiece || !isInChain {
+		isCheckpoint := id.seq == 1
+		isInChain := isCheckpoint || followsValid
+		isFirstMessage := id.index == 0 // Each record is handled once, at its first message.
+		if !isFirstMessage || !isInChain {
 			continue
 		}
 		pieces := c.pieces(id)
@@ -144,8 +147,9 @@ func (c *logContents) latest() (last recordID, texts [][]byte) {
 		valid[id.recordID] = record{pieces: pieces, previous: previous}
 		isHigherEpoch := id.epoch.number > last.epoch.number
 		// Two epochs have the same number only if Kafka has lost the group and its generation. In that
-		// case, the epoch that wrote first wins. Within one epoch, the offsets are equal, so the later record wins.
-		winsTie := id.epoch.number == last.epoch.number && began[id.epoch] <= began[last.epoch]
+		// case, the epoch that wrote first wins.
+		// The <= covers two records of the same epoch: the later one wins, because the loop visits it later.
+		winsTie := id.epoch.number == last.epoch.number && firstOffset[id.epoch] <= firstOffset[last.epoch]
 		if isHigherEpoch || winsTie {
 			last = id.recordID
 		}

@@ -34,6 +34,7 @@ func (l *Log) fetch(ctx context.Context, offset int64) (*kafka.FetchResponse, er
 		refusal, isRefusal := errors.AsType[*state.Error](err)
 		isFinalRefusal := isRefusal && !kerr.IsRetriable(kerr.ErrorForCode(refusal.Code))
 		isOverdue := time.Since(began) >= 2*l.client.opts.Timeout
+		holdsLock := l.lock != nil
 		switch {
 		case lacksRight(err):
 			return nil, l.missingRight(ctx, state.Right{Operation: state.OpRead, Topic: l.opts.Topic})
@@ -41,7 +42,7 @@ func (l *Log) fetch(ctx context.Context, offset int64) (*kafka.FetchResponse, er
 			return nil, fmt.Errorf("reading the journal's topic %q: %w", l.opts.Topic, err)
 		case isOverdue:
 			return nil, l.unavailable(err)
-		case l.lock == nil && l.isPermanent(err): // The holder of the lock is in the middle of a run, so it keeps trying.
+		case !holdsLock && l.isPermanent(err): // A lock holder does not give up early, because it is in a run.
 			return nil, l.unavailable(err)
 		}
 		if sleep(ctx, 100*time.Millisecond) != nil {
@@ -94,8 +95,9 @@ func (l *Log) fetchFrom(ctx context.Context, leader state.BrokerID, offset int64
 			return nil, err
 		}
 		offset = ends[tp]
-		if offset > 0 && offset == l.contents.end {
-			// There are no new messages. The request below would only add LogStartOffset, which is then not needed.
+		hasReadAll := offset > 0 && offset == l.contents.end
+		if hasReadAll {
+			// The request below would only add LogStartOffset, which is not needed without new messages.
 			return &kafka.FetchResponse{HighWatermark: offset}, nil
 		}
 	}

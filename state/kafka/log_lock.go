@@ -22,7 +22,8 @@ import (
 // topic's only partition holds the lock. groupLock is also the group's assignor, since the usual
 // assignors could move the partition to a member that has just joined.
 type groupLock struct {
-	topic  string
+	topic string
+	// holder describes this member's run, whether or not it has the lock yet.
 	holder []byte
 	// preempts is true for a member that stays in the group until it gets the lock. See Log.Preempt.
 	preempts bool
@@ -91,7 +92,7 @@ func (l *Log) Holder(ctx context.Context) (who []byte, held bool, err error) {
 		return nil, false, nil
 	case lacksRight(err):
 		return nil, false, l.missingRight(ctx, state.Right{Operation: state.OpRead, Group: l.opts.Topic})
-	case errors.As(err, new(*state.Error)):
+	case errors.As(err, new(*state.Error)): // Kafka has answered with an error code.
 		return nil, false, fmt.Errorf("%w: %w", errHolderUnknown, err)
 	case err != nil:
 		return nil, false, l.unavailable(fmt.Errorf("reading its lock: %w", err))
@@ -131,7 +132,7 @@ func (l *Log) prepareLock(ctx context.Context) (holderReading, error) {
 // a rebalance that would disturb the holder. A member that preempts joins anyway, and stays in
 // l.queued.
 func (l *Log) takeLock(ctx context.Context, c claim, seen holderReading) (*groupLock, string, error) {
-	if lock := l.queued; lock != nil {
+	if lock := l.queued; lock != nil { // An earlier call has already joined the group.
 		l.queued = nil
 		return l.awaitAssignment(ctx, lock)
 	}
@@ -211,7 +212,8 @@ func (l *Log) awaitAssignment(ctx context.Context, lock *groupLock) (*groupLock,
 	if err == nil {
 		return lock, generation.MemberID, nil
 	}
-	// Only a member that preempts can find the lock held without counting it as lost: see noteUnassigned.
+	// If another member has the partition, the lock counts as lost, unless this member preempts and still waits.
+	// A waiting member must stay in the group.
 	waitsForHolder := errors.Is(err, errHeldByAnother) && lock.knownLoss() == nil
 	if waitsForHolder {
 		l.queued = lock

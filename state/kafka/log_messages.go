@@ -17,7 +17,7 @@ import (
 )
 
 // This file reads and writes the Kafka messages of the journal's topic. One record of the journal
-// consists of one or more messages; see log_records.go.
+// consists of one or more messages; see log_records.go. A holder is a run that has the journal's lock.
 
 // These limits are in bytes. By default, brokers accept batches of up to 1 MB.
 const (
@@ -49,8 +49,8 @@ const (
 	followsHeader = "follows"
 )
 
-// catchUp reads the new messages of the topic into l.contents. The first call starts at the offset
-// that the last message names. It returns an error if the topic belongs to another program.
+// catchUp reads the new messages of the topic into l.contents. The first call begins at the offset
+// in the last message's start header. It returns an error if the topic belongs to another program.
 func (l *Log) catchUp(ctx context.Context) error {
 	bounds, err := l.fetch(ctx, kafka.LastOffset)
 	if err != nil {
@@ -87,9 +87,9 @@ func (l *Log) catchUp(ctx context.Context) error {
 	return err
 }
 
-// findStart returns the offset at which to start reading: the one that the last message names, or
-// else the first offset of the topic. The last message can be a late one from an earlier holder. It
-// then names a lower offset than necessary, which does no harm.
+// findStart returns the offset at which to start reading: the one in the last message's start header, or
+// else the first offset of the topic. The last message can be a late one from an earlier holder. Its
+// header then has a lower offset than necessary, which does no harm.
 func (l *Log) findStart(ctx context.Context, first, end int64) (int64, error) {
 	start := first
 	if first == end {
@@ -184,7 +184,8 @@ func (m message) record() kafka.Record {
 // isRetriable reports whether the same request can succeed later.
 func isRetriable(err error) bool {
 	var code kafka.Error
-	return !errors.As(err, &code) || code.Temporary()
+	isFromBroker := errors.As(err, &code) // Other errors are failures such as a broken connection.
+	return !isFromBroker || code.Temporary()
 }
 
 // write appends messages and waits until all in-sync replicas have them. It fails if the
@@ -289,7 +290,7 @@ func (l *Log) haveArrived(ctx context.Context, messages []message) (bool, error)
 		return false, err
 	}
 	l.contents.end = end
-	if l.contents.isFenced(l.epoch) {
+	if laterHolderHasWritten := l.contents.isFenced(l.epoch); laterHolderHasWritten {
 		return false, fmt.Errorf("another run has written to the journal's topic %q", l.opts.Topic)
 	}
 	return lists.All(messages, l.contents.has), nil

@@ -20,7 +20,8 @@ func (l *Log) Preempt(ctx context.Context, holder []byte) error {
 // which every new member causes.
 func (l *Log) OnPreempt(ctx context.Context, stop func(preemptor []byte)) {
 	go func(lock *groupLock) {
-		// Skip the first assignment: if a preempting member had been in the group then, it would have got the lock.
+		// Each rebalance assigns the lock to its holder again. The first assignment needs no check: if a preempting
+		// member had been in the group then, that member would have got the lock.
 		seen := 1
 		for {
 			assignments, ok := lock.awaitAssignments(ctx, seen)
@@ -68,7 +69,7 @@ func (l *Log) findPreemptor(ctx context.Context) (preemptor []byte, found bool) 
 		group, err = l.readLockGroup(ctx)
 	}
 	for _, m := range group.Members {
-		if c, isAssigned := claimOf(m); c.Preempts && !isAssigned {
+		if c, holdsLock := claimOf(m); c.Preempts && !holdsLock {
 			return c.Holder, true
 		}
 	}

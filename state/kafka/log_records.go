@@ -58,7 +58,7 @@ func (l *Log) Checkpoint(ctx context.Context, record []byte) error {
 	if err := l.writeRecord(ctx, recordID{}, record); err != nil {
 		return err
 	}
-	messagesBefore := len(l.contents.messages) // Each gets a tombstone, except those of the checkpoint.
+	estimatedTombstones := len(l.contents.messages) // Each message gets one, except those of the checkpoint.
 	// writeRecord confirmed the lock after the checkpoint had arrived. Every later holder therefore
 	// builds on the checkpoint, and the tombstones do no harm, however late they arrive.
 	if err := l.retry(func() error { return l.write(ctx, l.tombstones()) }); err != nil {
@@ -69,7 +69,7 @@ func (l *Log) Checkpoint(ctx context.Context, record []byte) error {
 	// them. It pays off if the tombstones cost more than one request plus the bytes of the record.
 	const tombstonesPerRequest = maxItems
 	recordSizeInTombstones := len(record) / messageOverhead
-	if messagesBefore > tombstonesPerRequest+recordSizeInTombstones {
+	if estimatedTombstones > tombstonesPerRequest+recordSizeInTombstones {
 		return l.Checkpoint(ctx, record)
 	}
 	return nil
@@ -79,16 +79,16 @@ func (l *Log) Checkpoint(ctx context.Context, record []byte) error {
 // final tombstone names that record as the place for readers to start. If the final tombstone never
 // arrives, the next holder still reads the older messages, and can delete them.
 func (l *Log) tombstones() (list []message) {
-	start := l.contents.end
+	lastRecordOffset := l.contents.end
 	for id, m := range l.contents.messages {
 		if id.recordID == l.last {
-			start = min(start, m.offset)
+			lastRecordOffset = min(lastRecordOffset, m.offset)
 		} else {
 			list = append(list, message{key: m.key, start: l.start})
 		}
 	}
 	if len(list) > 0 {
-		list[len(list)-1].start = start
+		list[len(list)-1].start = lastRecordOffset
 	}
 	return list
 }
@@ -113,7 +113,7 @@ func (l *Log) writeRecord(ctx context.Context, previous recordID, record []byte)
 		if err := l.write(ctx, l.split(id, previous.epoch, record)); err != nil {
 			return err
 		}
-		// write has confirmed the lock, which closes the epoch if this Log has become a new member.
+		// l.write also confirms the lock. If it had to rejoin the lock's group for that, it has closed the epoch.
 		if !l.epochIsOpen {
 			return errRejoined
 		}

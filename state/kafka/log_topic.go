@@ -49,11 +49,11 @@ func (l *Log) prepareTopic(ctx context.Context) error {
 		}
 		return l.createTopic(ctx, l.chooseBrokers(ctx, s.Brokers))
 	}
-	var configs errgroup.Group
-	if len(t.Partitions) == 1 { // Otherwise readTopic fails.
-		configs.Go(func() error { return l.checkConfigs(ctx, *t) })
+	var configCheck errgroup.Group // It runs while the topic is read.
+	if len(t.Partitions) == 1 {    // Otherwise readTopic fails.
+		configCheck.Go(func() error { return l.checkConfigs(ctx, *t) })
 	}
-	return cmp.Or(l.readTopic(ctx, t), configs.Wait())
+	return cmp.Or(l.readTopic(ctx, t), configCheck.Wait())
 }
 
 // checkGroupsWork returns an error if the cluster cannot host the lock's consumer group.
@@ -62,7 +62,7 @@ func (l *Log) checkGroupsWork(ctx context.Context) error {
 	if why == "" {
 		return nil
 	}
-	// A hosted cluster can have groups, whatever its configs say.
+	// Confirm the problem, because a hosted cluster can have groups whatever its configs say.
 	if _, err := l.client.findCoordinator(ctx, l.opts.Topic); errors.Is(err, kerr.CoordinatorNotAvailable) {
 		return fmt.Errorf("the journal's lock needs a consumer group\n"+
 			"%s To work without groups, remove the journal block", why)
@@ -79,7 +79,8 @@ func (c *Client) WhyNoGroups(ctx context.Context) string {
 		return ""
 	}
 	topicMayExist := len(s.Topics)+len(s.Unread) > 0
-	hasFewBrokers := len(s.Brokers) > 0 && len(s.Brokers) < logReplicas
+	const kafkaDefaultFactor = 3
+	hasFewBrokers := len(s.Brokers) > 0 && len(s.Brokers) < kafkaDefaultFactor
 	if topicMayExist || !hasFewBrokers {
 		return ""
 	}
@@ -210,7 +211,7 @@ func (c *Client) brokersWithout(ctx context.Context, topic string) []state.Broke
 	lacks := make([]bool, len(live))
 	inParallel(len(live), func(i int) {
 		s, err := c.topicsFrom(ctx, live[i].ID, []string{topic})
-		lacks[i] = err == nil && len(s.Topics)+len(s.Unread) == 0
+		lacks[i] = err == nil && len(s.Topics)+len(s.Unread) == 0 // An unread topic may exist.
 	})
 	var behind []state.BrokerID
 	for i, b := range live {
@@ -254,7 +255,8 @@ func IsLogUnwritable(s *state.Snapshot, topic string) bool {
 			return false
 		}
 		minISR, _ := t.MinISR()
-		// The lock's group is named after the topic. The journal's own topic has one partition, so its index is 0.
+		// The lock's group has the same name as the journal's topic. In __consumer_offsets, this finds the group's
+		// partition. In the journal's topic, it finds the only partition.
 		index := partitionOfGroup(topic, len(t.Partitions))
 		return !s.Writable(&t.Partitions[index], minISR)
 	}

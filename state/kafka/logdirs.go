@@ -50,8 +50,8 @@ func (c *Client) logDirsOf(
 ) (out state.BrokerLogDirs, err error) {
 	out.Broker = id
 	if !c.Supports(state.DescribeLogDirsAPI) {
-		// Callers take UnsupportedVersion as proof that the broker is running, but the client
-		// returns that error without sending anything. So check first that the broker answers.
+		// The DescribeLogDirs request below will fail with UnsupportedVersion, without being sent. Callers take that
+		// error as proof that the broker is running. So check first that the broker answers.
 		if _, err := c.metadata(ctx, id, []string{}); err != nil {
 			return out, err
 		}

@@ -66,14 +66,16 @@ func (c *Client) poll(ctx context.Context, read topicReader) (*state.Snapshot, e
 type topicReader func(context.Context, []state.OngoingReassignment) (*state.Snapshot, error)
 
 // withMoves calls read, and adds the moves in flight and the brokers that are down to the resulting snapshot. If the
-// topics contradict the moves, it reads again, for up to about three seconds. Errors from reading the moves or those
-// brokers appear both in the snapshot's Unread and in partErrs.
+// topics contradict the moves, it reads again, for up to about three seconds. It still returns a snapshot if the moves
+// or the brokers that are down cannot be read. Those errors are in the snapshot's Unread, and also in partErrs.
 //
-// If catchUp is not nil, withMoves calls it before the comparison, to update the partitions whose moves ended during
-// the read.
+// If catchUp is not nil, withMoves calls it to update the partitions whose moves ended during the read. That can save
+// another call of read.
 func (c *Client) withMoves(
 	ctx context.Context, read topicReader, catchUp func(context.Context, *state.Snapshot, []state.OngoingReassignment),
 ) (_ *state.Snapshot, partErrs []error, _ error) {
+	// Topics and moves come from separate requests. Listing the moves before and after the topics shows which moves
+	// have ended in between.
 	before, movesErr := c.movesIfOffered(ctx)
 	for backoff := 50 * time.Millisecond; ; backoff *= 2 {
 		taken := time.Now().UTC().Truncate(time.Second) // The read takes time, so more precision would mean nothing.
@@ -212,7 +214,8 @@ func checkCluster(m *kmsg.MetadataResponse, want string) error {
 // liveBrokers returns the live brokers and the broker that accepts writes. With ZooKeeper, that is
 // the controller. With KRaft, it is a random broker, which forwards writes to the controller.
 func (c *Client) liveBrokers(ctx context.Context) (live []state.BrokerID, controller state.BrokerID, err error) {
-	m, err := c.metadata(ctx, anyBroker, []string{})
+	noTopics := []string{}
+	m, err := c.metadata(ctx, anyBroker, noTopics)
 	if err != nil {
 		return nil, 0, err
 	}
@@ -319,7 +322,8 @@ func (c *Client) addDeadBrokers(ctx context.Context, s *state.Snapshot) error {
 		add(state.Broker{ID: state.BrokerID(b.NodeID), Rack: orEmpty(b.Rack), Host: b.Host, Port: int(b.Port)})
 	}
 	// If the answer includes fenced brokers, a broker that appears only in replica lists is not registered at all.
-	listsFenced := registered.Version >= 2
+	const firstVersionWithFenced = 2
+	listsFenced := registered.Version >= firstVersionWithFenced
 	for _, p := range s.Partitions {
 		for _, id := range p.Replicas {
 			add(state.Broker{ID: id, Unregistered: listsFenced})

@@ -70,11 +70,11 @@ func addMoves(s *state.Snapshot, before, after []state.OngoingReassignment) bool
 	// After RefreshMetadata, a topic can share its partitions with the previous snapshot, unless the topic was
 	// already moving. Shared partitions must be cloned before they are changed.
 	movingBefore := lists.Map(before, func(m state.OngoingReassignment) string { return m.Topic })
-	isUnshared := lists.Set(movingBefore)
+	ownsPartitions := lists.Set(movingBefore)
 	for _, m := range after {
-		if t := s.Topic(m.Topic); t != nil && !isUnshared[m.Topic] {
+		if t := s.Topic(m.Topic); t != nil && !ownsPartitions[m.Topic] {
 			t.Partitions = slices.Clone(t.Partitions)
-			isUnshared[m.Topic] = true
+			ownsPartitions[m.Topic] = true
 		}
 		p := s.Partition(m.TopicPartition)
 		if p == nil {
@@ -86,7 +86,7 @@ func addMoves(s *state.Snapshot, before, after []state.OngoingReassignment) bool
 	}
 	// With ZooKeeper, brokers can briefly show an ISR with brokers that are not replicas.
 	for _, p := range s.Partitions {
-		if hasDropped := dropNonReplicas(p); hasDropped {
+		if hadNonReplicas := dropNonReplicas(p); hadNonReplicas {
 			consistent = false
 		}
 	}
@@ -97,9 +97,9 @@ func addMoves(s *state.Snapshot, before, after []state.OngoingReassignment) bool
 // and the new replicas. Such a partition would seem to have a higher replication factor.
 func endedUnseen(s *state.Snapshot, before, after []state.OngoingReassignment) []state.OngoingReassignment {
 	partitionOf := func(m state.OngoingReassignment) state.TopicPartition { return m.TopicPartition }
-	listed := lists.Set(lists.Map(after, partitionOf))
+	isStillMoving := lists.Set(lists.Map(after, partitionOf))
 	return lists.Filter(before, func(m state.OngoingReassignment) bool {
-		hasEnded := !listed[m.TopicPartition]
+		hasEnded := !isStillMoving[m.TopicPartition]
 		p := s.Partition(m.TopicPartition)
 		showsOldAndNew := p != nil && len(m.Removing) > 0 && slices.Equal(p.Replicas, m.Replicas)
 		return hasEnded && showsOldAndNew

@@ -55,7 +55,7 @@ func (c *Client) partitionOffsets(
 			latest, err = c.listOffsets(ctx, ofLeader, consumerReplica, latestOffset)
 		}
 		// A new replica first asks for offset 0. It skips the tiered records only if that offset is
-		// no longer on the leader's disk.
+		// no longer on the leader's disk. For a tiered partition, earliest has the first offset on that disk.
 		skipping := lists.Filter(ofLeader, func(q state.OffsetQuery) bool {
 			return q.Tiered && q.SkipsTiered && earliest[q.TopicPartition] > 0
 		})
@@ -209,7 +209,7 @@ func queriesOf(leader state.BrokerID, partitions []state.TopicPartition) (querie
 
 // listOffsets returns the offsets that one leader reports for a special timestamp. It returns an
 // error only if the leader reports none. All queries must have the same leader, and be sorted by
-// topic.
+// topic. For a tiered query, earliestOffset stands for earliestLocalOffset.
 func (c *Client) listOffsets(
 	ctx context.Context, queries []state.OffsetQuery, replica int32, timestamp int64,
 ) (map[state.TopicPartition]int64, error) {
@@ -297,8 +297,9 @@ func (c *Client) AddOffsets(ctx context.Context, s *state.Snapshot) error {
 	committed, unread := c.committedOffsets(ctx, s)
 	s.AddUnread(unread...)
 	noGroups := map[string]int64{} // A nil map would mean that the groups are unknown.
+	knowsAllGroups := len(unread) == 0
 	for tp, p := range s.Partitions {
-		if p.Offsets == nil || len(unread) > 0 {
+		if p.Offsets == nil || !knowsAllGroups {
 			continue
 		}
 		p.Offsets.Committed = committed[tp]
@@ -339,6 +340,7 @@ func (c *Client) addRemoteOffsets(ctx context.Context, s *state.Snapshot) {
 		return q.Tiered && s.Partition(q.TopicPartition).Offsets != nil
 	})
 	addUnreadOffsets(s, askLeaders(queries, func(ofLeader []state.OffsetQuery) error {
+		// listOffsets would return the first local offset, and not the start of the whole log.
 		request := func(timestamp int64) (offsetAnswers, error) {
 			return c.requestOffsets(ctx, ofLeader, consumerReplica, func(state.OffsetQuery) int64 { return timestamp })
 		}
@@ -392,7 +394,7 @@ func (c *Client) Offsets(ctx context.Context, topic string) (map[int32]state.Off
 		return nil, err
 	}
 	t := s.Topic(topic)
-	if t == nil && len(s.Unread) > 0 {
+	if isHidden := t == nil && len(s.Unread) > 0; isHidden {
 		return nil, kafkaError(kerr.TopicAuthorizationFailed.Code, nil)
 	}
 	if t == nil {

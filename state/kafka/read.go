@@ -38,7 +38,8 @@ func (c *Client) readFrom(id state.BrokerID) requester {
 		return c.readFromAny()
 	}
 	return func(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
-		if c.brokers.withID(id) == nil { // The broker may have started since the last metadata.
+		if c.brokers.withID(id) == nil {
+			// The broker may have started since the last metadata. liveBrokers refreshes c.brokers.
 			if _, _, err := c.liveBrokers(ctx); err != nil {
 				return nil, err
 			}
@@ -54,7 +55,8 @@ func (c *Client) readFrom(id state.BrokerID) requester {
 		}
 		// Fresh metadata can show that the broker is down, which says more than a missing answer.
 		if isUnanswered(err) && ctx.Err() == nil {
-			if _, _, err := c.liveBrokers(ctx); err == nil && c.brokers.withID(id) == nil {
+			_, _, refreshErr := c.liveBrokers(ctx)
+			if refreshErr == nil && c.brokers.withID(id) == nil {
 				return nil, notAlive(id)
 			}
 		}
@@ -103,7 +105,8 @@ func (c *Client) readFromAny() requester {
 		askNext()
 		var refusal, noAnswer error
 		wait := hedgeAfter
-		for slow := time.After(wait); pending > 0; {
+		slow := time.After(wait)
+		for pending > 0 {
 			select {
 			case <-slow:
 				askNext()
@@ -118,7 +121,8 @@ func (c *Client) readFromAny() requester {
 					return r.resp, r.err
 				case cause.IsDenial():
 					refusal = r.err
-				case cause == state.CauseTimeout: // The brokers that were asked meanwhile have not answered either.
+				case cause == state.CauseTimeout:
+					// Further brokers were already asked during this long wait, without success. So give up.
 					return nil, cmp.Or(refusal, r.err)
 				default:
 					noAnswer = cmp.Or(noAnswer, r.err)

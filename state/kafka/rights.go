@@ -38,7 +38,8 @@ func (c *Client) MissingRights(ctx context.Context, needed []state.Right) ([]sta
 	}
 	var missing []state.Right
 	for _, r := range needed {
-		denied := allowed[r.Topic] != nil && !allowed[r.Topic].has(r.Operation)
+		isReported := allowed[r.Topic] != nil
+		denied := isReported && !allowed[r.Topic].has(r.Operation)
 		if r.Operation == state.OpCreate {
 			denied = mayNotCreate[r.Topic]
 		}
@@ -102,7 +103,8 @@ type operationSet int32
 
 // reportedOperations returns the operations in an answer, or nil if Kafka does not report them.
 func reportedOperations(bits int32) *operationSet {
-	if bits == math.MinInt32 {
+	const notReported = math.MinInt32
+	if bits == notReported {
 		return nil
 	}
 	return new(operationSet(bits))
@@ -131,7 +133,7 @@ func (c *Client) clusterOperations(ctx context.Context) (*operationSet, error) {
 // topicOperations returns the operations that the client is allowed on each topic. An entry is nil
 // if Kafka does not report them.
 func (c *Client) topicOperations(ctx context.Context, names []string) (map[string]*operationSet, error) {
-	req := metadataRequest(state.NotNil(names))
+	req := metadataRequest(state.NotNil(names)) // A nil list would ask for all topics.
 	req.IncludeTopicAuthorizedOperations = true
 	m, err := req.RequestWith(ctx, c.readFromAny())
 	if err != nil {
@@ -188,9 +190,9 @@ func (c *Client) hiddenTopics(
 	return unread
 }
 
-// unreadTopicList marks the list of topics as unread unless the client can describe topics of any
-// name, which it tests with a made-up name. It is for clusters whose log dirs cannot be read, where
-// nothing else would reveal that the metadata leaves topics out.
+// unreadTopicList returns an Unread entry for the list of topics, unless the client can describe all topics. A
+// made-up name tests that right. Call it if the log dirs cannot be read, because nothing else then reveals that
+// the metadata leaves topics out.
 func (c *Client) unreadTopicList(ctx context.Context) []state.Unread {
 	const anyName = "any-topic-that-ballast-may-describe"
 	m, err := c.metadata(ctx, anyBroker, []string{anyName})

@@ -45,7 +45,7 @@ func (c *Client) SnapshotOf(ctx context.Context, isWanted func(*state.Topic) boo
 	}
 	unread := make([][]state.Unread, len(readers))
 	inParallel(len(readers), func(i int) { unread[i] = readers[i](ctx, s) })
-	c.addSkipped(ctx, s)
+	c.addSkipped(ctx, s) // This finds the tiered bytes that copies skip. It needs the configs and sizes from above.
 	if errors.Is(ctx.Err(), context.Canceled) {
 		return nil, ctx.Err()
 	}
@@ -114,7 +114,8 @@ func (c *Client) addBrokerConfigs(ctx context.Context, s *state.Snapshot) []stat
 	values, errs, _ := c.Configs(ctx, resources, keys)
 	for i := range s.Brokers {
 		maps.DeleteFunc(values[i], func(key string, v state.ConfigValue) bool {
-			return v.Source != state.SourceBroker && !slices.Contains(brokerConfigs, key)
+			isSetOnBroker := v.Source == state.SourceBroker
+			return !isSetOnBroker && !slices.Contains(brokerConfigs, key)
 		})
 		s.Brokers[i].Config = values[i]
 	}
@@ -150,6 +151,8 @@ func (c *Client) addLogDirs(ctx context.Context, s *state.Snapshot, isPartial bo
 			errs[i] = err
 		}
 	})
+	// onlyOnDisk lists, by topic, the brokers that store a partition which the snapshot lacks. Such a topic may be
+	// hidden, which means that the client has no right to describe it.
 	onlyOnDisk := map[string][]state.BrokerID{}
 	for i := range s.Brokers {
 		id := s.Brokers[i].ID
@@ -169,7 +172,8 @@ func (c *Client) addLogDirs(ctx context.Context, s *state.Snapshot, isPartial bo
 	unread := unreadable(state.PartLogDirs, brokerResources(s.Brokers), errs)
 	// Log dirs reveal hidden topics only if brokers have answered, and were asked about all partitions.
 	noneAnswered := lists.All(answers, func(a state.BrokerLogDirs) bool { return a.Dirs == nil })
-	if len(only) > 0 || noneAnswered {
+	askedAboutAll := len(only) == 0
+	if !askedAboutAll || noneAnswered {
 		return append(unread, c.unreadTopicList(ctx)...)
 	}
 	return append(unread, c.hiddenTopics(ctx, s, onlyOnDisk)...)

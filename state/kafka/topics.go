@@ -16,8 +16,8 @@ import (
 )
 
 // CreateTopics creates topics. Brokers show them a moment later. A topic that exceeds the quota for
-// new partitions gets kerr.ThrottlingQuotaExceeded (KIP-599). Validating topics with Refusals also
-// uses up that quota.
+// new partitions gets kerr.ThrottlingQuotaExceeded (KIP-599). Client.Refusals only validates topics,
+// but it also uses up that quota.
 func (c *Client) CreateTopics(ctx context.Context, topics []state.NewTopic) ([]error, error) {
 	return c.createTopics(ctx, topics, execute)
 }
@@ -40,12 +40,18 @@ func (c *Client) createTopics(ctx context.Context, topics []state.NewTopic, mode
 		mode:   mode,
 		key:    func(t state.NewTopic) string { return t.Name },
 		check:  checkNewTopic,
-		weight: func(t state.NewTopic) int { return 1 + max(len(t.Assignments), int(t.Partitions)) + len(t.Config) },
+		weight: newTopicWeight,
 		send: func(ctx context.Context, to requester, batch []state.NewTopic) (map[string]error, error) {
 			return c.sendCreateTopics(ctx, to, batch, mode)
 		},
 	}
 	return writer.write(ctx, c, anyBroker, topics)
+}
+
+// newTopicWeight returns how much of a batch a topic takes up: 1 for itself, and 1 for each partition and config.
+func newTopicWeight(t state.NewTopic) int {
+	partitions := max(len(t.Assignments), int(t.Partitions))
+	return 1 + partitions + len(t.Config)
 }
 
 func checkNewTopic(t state.NewTopic) error {
@@ -132,9 +138,10 @@ func (c *Client) AddPartitions(ctx context.Context, adds []state.NewPartitions) 
 
 func (c *Client) addPartitions(ctx context.Context, adds []state.NewPartitions, mode requestMode) ([]error, error) {
 	writer := batchWriter[state.NewPartitions, string]{
-		name:   "CreatePartitions",
-		mode:   mode,
-		key:    func(add state.NewPartitions) string { return add.Topic },
+		name: "CreatePartitions",
+		mode: mode,
+		key:  func(add state.NewPartitions) string { return add.Topic },
+		// Without assignments, only the total Count is known. It is an upper bound for the new partitions.
 		weight: func(add state.NewPartitions) int { return cmp.Or(len(add.Assignments), int(add.Count)) },
 		send: func(ctx context.Context, to requester, batch []state.NewPartitions) (map[string]error, error) {
 			return c.sendCreatePartitions(ctx, to, batch, mode)

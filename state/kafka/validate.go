@@ -36,7 +36,7 @@ func (c *Client) Refusals(ctx context.Context, trial Trial) (refusals map[string
 	ctx, cancel := context.WithTimeout(ctx, c.opts.Timeout)
 	defer cancel()
 	refusals = map[string]error{}
-	addIfRefused := func(topic string, err error) {
+	noteOutcome := func(topic string, err error) {
 		if isRefusal(err) || errors.Is(err, kerr.TopicAlreadyExists) {
 			refusals[topic] = err
 		}
@@ -47,15 +47,15 @@ func (c *Client) Refusals(ctx context.Context, trial Trial) (refusals map[string
 	// If a whole request fails, each of its items has that error, so the last result is not needed.
 	errs, _ := c.createTopics(ctx, trial.Topics, validateOnly)
 	for i, err := range errs {
-		addIfRefused(trial.Topics[i].Name, err)
+		noteOutcome(trial.Topics[i].Name, err)
 	}
 	errs, _ = c.addPartitions(ctx, trial.Partitions, validateOnly)
 	for i, err := range errs {
-		addIfRefused(trial.Partitions[i].Topic, err)
+		noteOutcome(trial.Partitions[i].Topic, err)
 	}
 	errs, _ = configWriter(validateOnly).write(ctx, c, anyBroker, trial.Configs)
 	for i, err := range errs {
-		addIfRefused(trial.Configs[i].Resource.Name, err)
+		noteOutcome(trial.Configs[i].Resource.Name, err)
 	}
 	return refusals, noAnswer
 }

@@ -29,9 +29,9 @@ var valueRequests = map[*state.ValueKind]struct {
 }
 
 // AddValues reads the plain values of the given kinds into a snapshot. If a read fails, the kind's
-// state.ValueSet says why. The failure is also listed in Unread, unless the cluster denied the
-// read. A denial matters only to a configuration that declares such values. AddValues returns an
-// error only if ctx has ended.
+// state.ValueSet says why. The failure is also listed in Unread, unless the cluster denied or
+// rejected the read. Such a refusal matters only to a configuration that declares these values.
+// AddValues returns an error only if ctx has ended.
 func (c *Client) AddValues(ctx context.Context, s *state.Snapshot, kinds []*state.ValueKind) error {
 	s.Values = map[string]*state.ValueSet{}
 	for _, kind := range kinds {
@@ -84,7 +84,8 @@ func (c *Client) AlterValues(ctx context.Context, alters []state.AlterValues) ([
 	return c.alterValues(ctx, alters, execute)
 }
 
-// ValueRefusals is like Refusals, but for plain values.
+// ValueRefusals lets Kafka validate changes without making them, and returns its refusals. noAnswer is set if
+// a validation got no answer.
 func (c *Client) ValueRefusals(
 	ctx context.Context, alters []state.AlterValues,
 ) (refusals map[state.Entity]error, noAnswer error) {
@@ -111,8 +112,8 @@ func (c *Client) alterValues(ctx context.Context, alters []state.AlterValues, mo
 	for i := range indexes {
 		indexes[i] = i
 	}
-	for _, ofKind := range lists.GroupBy(indexes, func(i int) string { return alters[i].Block }) {
-		kind := alters[ofKind[0]].Kind()
+	for _, indexesOfKind := range lists.GroupBy(indexes, func(i int) string { return alters[i].Block }) {
+		kind := alters[indexesOfKind[0]].Kind()
 		w := batchWriter[state.AlterValues, string]{
 			name:   "the change of " + kind.Noun,
 			mode:   mode,
@@ -122,8 +123,8 @@ func (c *Client) alterValues(ctx context.Context, alters []state.AlterValues, mo
 				return valueRequests[kind].write(ctx, to, batch, mode)
 			},
 		}
-		results, _ := w.write(ctx, c, anyBroker, pick(alters, ofKind))
-		for n, i := range ofKind {
+		results, _ := w.write(ctx, c, anyBroker, pick(alters, indexesOfKind))
+		for n, i := range indexesOfKind {
 			errs[i] = results[n]
 		}
 	}
@@ -132,6 +133,9 @@ func (c *Client) alterValues(ctx context.Context, alters []state.AlterValues, mo
 
 // clusterDefaults is the resource that has the dynamic configs of the whole cluster.
 var clusterDefaults = state.ConfigResource{Type: state.BrokerResource}
+
+// defaultsEntity is the name of the only entity of state.BrokerDefaults.
+const defaultsEntity = ""
 
 func describeDefaults(ctx context.Context, from requester) (entityValues, error) {
 	results, err := describeConfigs(ctx, from, []state.ConfigResource{clusterDefaults}, nil)
@@ -144,17 +148,17 @@ func describeDefaults(ctx context.Context, from requester) (entityValues, error)
 			values[key] = v.Value
 		}
 	}
-	return entityValues{"": values}, results[0].err
+	return entityValues{defaultsEntity: values}, results[0].err
 }
 
 func sendDefaults(
 	ctx context.Context, to requester, alters []state.AlterValues, mode requestMode,
 ) (map[string]error, error) {
-	// The defaults are a single entity with the name "", so a request has only one item.
+	// The defaults are a single entity, so a request has only one item.
 	alter := state.AlterConfigs{Resource: clusterDefaults, Changes: alters[0].Changes}
 	results, err := sendConfigs(ctx, to, []state.AlterConfigs{alter}, mode)
 	if result, found := results[clusterDefaults]; found {
-		return map[string]error{"": result}, nil
+		return map[string]error{defaultsEntity: result}, nil
 	}
 	return nil, err
 }

@@ -37,7 +37,8 @@ func (c *Client) brokerTimeoutMillis() int32 {
 // request is known to have changed nothing. Without a response it returns an *UncertainError.
 func (c *Client) write(ctx context.Context, broker state.BrokerID, send func(requester) error) error {
 	return retryOn(ctx, []error{kerr.NotController}, func(isRetry bool) error {
-		targets, err := c.writeTargets(ctx, broker, isRetry)
+		controllerOnly := isRetry // A broker has answered NotController instead of forwarding the write.
+		targets, err := c.writeTargets(ctx, broker, controllerOnly)
 		if err != nil {
 			return err
 		}
@@ -87,10 +88,11 @@ func (c *Client) writeToFirst(targets []*connection.Broker) requester {
 		var firstErr error
 		for _, b := range targets {
 			resp, err := b.Write(ctx, req, c.writeTimeout())
-			noAnswer, isNoAnswer := errors.AsType[*state.NoAnswerError](err)
-			if err == nil || errors.As(err, new(*state.Error)) {
+			isRefusal := errors.As(err, new(*state.Error))
+			if err == nil || isRefusal {
 				return resp, err
 			}
+			noAnswer, isNoAnswer := errors.AsType[*state.NoAnswerError](err)
 			isKnownUnsent := isNoAnswer && !noAnswer.Sent
 			if !isKnownUnsent {
 				return nil, &UncertainError{Request: name, Err: err}
@@ -128,7 +130,8 @@ type batchWriter[Item any, Key comparable] struct {
 }
 
 // write sends items to a broker, or to the controller for anyBroker. If a whole request fails,
-// it sends no more, and all remaining items get that error.
+// it sends no more, and all remaining items get that error. It returns the result of each item, and the error
+// of the failed request.
 func (w batchWriter[Item, Key]) write(
 	ctx context.Context, c *Client, broker state.BrokerID, items []Item,
 ) ([]error, error) {

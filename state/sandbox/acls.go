@@ -63,7 +63,8 @@ func matchesACL(f *kmsg.DeleteACLsRequestFilter, acl state.ACL) bool {
 	nameMatches := accepts(f.ResourceName, acl.Name)
 	switch f.ResourcePatternType {
 	case kmsg.ACLResourcePatternTypeAny, w.ResourcePatternType: // The comparison of the names, above, is enough.
-	case kmsg.ACLResourcePatternTypeMatch: // This type also finds the prefixes and wildcards that cover the name.
+	case kmsg.ACLResourcePatternTypeMatch:
+		// This type also finds the prefixes and wildcards that cover the name. A nil name has already matched.
 		nameMatches = nameMatches || acl.Covers(state.Resource{Kind: acl.Kind, Name: *f.ResourceName})
 	default:
 		return false
@@ -79,15 +80,17 @@ func describeACLs(c *call, req *kmsg.DescribeACLsRequest, resp *kmsg.DescribeACL
 	if resp.ErrorCode != 0 {
 		return
 	}
+	// DescribeAcls and DeleteAcls have the same filter, but kmsg has a type for it only in DeleteAcls.
 	filter := &kmsg.DeleteACLsRequestFilter{
 		ResourceType: req.ResourceType, ResourceName: req.ResourceName, ResourcePatternType: req.ResourcePatternType,
 		Principal: req.Principal, Host: req.Host, Operation: req.Operation, PermissionType: req.PermissionType,
 	}
+	// With NumberPrincipals, the filter UserV2:* asks for all principals, by name instead of by number.
 	byName := c.behaves(NumberPrincipals) && req.Principal != nil && *req.Principal == "UserV2:*"
 	if byName {
 		filter.Principal = nil
 	}
-	for _, acl := range c.asShown().acls {
+	for _, acl := range c.asShown().acls { // A broker that lags shows older ACLs.
 		if !matchesACL(filter, acl) {
 			continue
 		}
@@ -126,10 +129,10 @@ func createACLs(c *call, req *kmsg.CreateACLsRequest, resp *kmsg.CreateACLsRespo
 	c.saveCatalog()
 	for i, w := range req.Creations {
 		// The lowest values of these enums are UNKNOWN, ANY and, for patterns, MATCH. An ACL cannot have them.
-		isFilter := w.ResourceType <= kmsg.ACLResourceTypeAny || w.Operation <= kmsg.ACLOperationAny ||
+		hasInvalidEnum := w.ResourceType <= kmsg.ACLResourceTypeAny || w.Operation <= kmsg.ACLOperationAny ||
 			w.PermissionType <= kmsg.ACLPermissionTypeAny || w.ResourcePatternType <= kmsg.ACLResourcePatternTypeMatch
 		err := c.aclError()
-		malformed := isFilter || w.ResourceName == "" || !strings.Contains(w.Principal, ":")
+		malformed := hasInvalidEnum || w.ResourceName == "" || !strings.Contains(w.Principal, ":")
 		if err == nil && malformed {
 			err = refuse(kerr.InvalidRequest, "Invalid ACL")
 		}

@@ -38,7 +38,9 @@ func (c *cluster) allocateBandwidth() {
 	c.lagging = slices.DeleteFunc(c.lagging, func(f *follower) bool { return f.removed })
 	var waiting []*follower
 	for _, f := range c.lagging {
-		f.rate = -f.p.turnover // Without bandwidth, a copy loses what retention deletes.
+		// The rate is the replica's net growth. Retention keeps deleting, so the rate starts at or below zero, and
+		// grantBandwidth adds to it.
+		f.rate = -f.p.turnover
 		if !f.caughtUp && c.canCopy(f) {
 			f.limits = c.limitsOf(f)
 			for _, l := range f.limits {
@@ -49,12 +51,7 @@ func (c *cluster) allocateBandwidth() {
 	}
 	// Each round finds the tightest limits, and fixes the rates of the copies under them.
 	for len(waiting) > 0 {
-		rate := math.Inf(1)
-		for _, f := range waiting {
-			for _, l := range f.limits {
-				rate = min(rate, l.share())
-			}
-		}
+		rate := smallestShare(waiting)
 		isBottleneck := func(l *limit) bool { return l.share() <= rate*(1+1e-9) } // The margin allows for rounding.
 		var stillWaiting []*follower
 		for _, f := range waiting {
@@ -66,6 +63,17 @@ func (c *cluster) allocateBandwidth() {
 		}
 		waiting = stillWaiting
 	}
+}
+
+// smallestShare returns the share of the tightest limit that applies to any of the copies.
+func smallestShare(copies []*follower) float64 {
+	smallest := math.Inf(1)
+	for _, f := range copies {
+		for _, l := range f.limits {
+			smallest = min(smallest, l.share())
+		}
+	}
+	return smallest
 }
 
 // grantBandwidth gives a copy its bytes per second, and takes them from each of its limits.
@@ -99,7 +107,8 @@ func (c *cluster) resetLimits() {
 			continue
 		}
 		for _, id := range p.isr {
-			if id == p.leader || p.leader < 0 {
+			followsLeader := p.leader >= 0 && id != p.leader
+			if !followsLeader {
 				continue
 			}
 			for _, l := range c.throttlesOf(p, id) {
@@ -178,7 +187,8 @@ func parseThrottled(value string) (t throttledReplicas, ok bool) {
 // cluster's default. Without either, the rate is infinite.
 func (c *cluster) throttleRate(b *broker, key string) float64 {
 	if set := c.brokerSettings(b, key); len(set) > 0 {
-		if n, err := strconv.ParseInt(set[0].value, 10, 64); err == nil {
+		effective := set[0]
+		if n, err := strconv.ParseInt(effective.value, 10, 64); err == nil {
 			return float64(n)
 		}
 	}

@@ -100,14 +100,15 @@ func (c *cluster) hostedTopic(t kmsg.CreateTopicsRequestTopic) (kmsg.CreateTopic
 		unassigned.ReplicationFactor = int16(len(t.ReplicaAssignment[0].Replicas))
 		unassigned.ReplicaAssignment = nil
 	}
-	otherFactor := unassigned.ReplicationFactor != FixedFactor
 	asksForDefault := unassigned.ReplicationFactor == -1
+	asksForOtherFactor := !asksForDefault && unassigned.ReplicationFactor != FixedFactor
+	hasFixedFactor := c.behaves(RefuseFactor) || c.behaves(ReplaceFactor)
 	switch {
 	case len(t.ReplicaAssignment) > 0 && c.behaves(RefuseAssignments):
 		return t, errNoAssignments
-	case otherFactor && !asksForDefault && c.behaves(RefuseFactor):
+	case asksForOtherFactor && c.behaves(RefuseFactor):
 		return t, refuse(kerr.PolicyViolation, "Topic replication factor must be %d", FixedFactor)
-	case asksForDefault && c.behaves(RefuseFactor), otherFactor && c.behaves(ReplaceFactor):
+	case asksForDefault && hasFixedFactor, asksForOtherFactor && c.behaves(ReplaceFactor):
 		unassigned.ReplicationFactor = FixedFactor
 		return unassigned, nil
 	case c.behaves(IgnoreAssignments):
@@ -126,7 +127,7 @@ func (c *cluster) drops(key string) bool {
 	return c.lacksConfig(key) || (c.behaves(DropConfigs) && slices.Contains(state.OptionalConfigs, key))
 }
 
-// FixSegmentBytes sets this override on every topic.
+// fixedKey and fixedValue are the override that FixSegmentBytes sets on every topic.
 const fixedKey, fixedValue = "segment.bytes", "134217728"
 
 func (c *cluster) addFixedOverride(t *topic) {
@@ -148,7 +149,7 @@ func (c *cluster) refusesConfig(key string, value *string) bool {
 
 // listedReplicas returns the replicas of a partition as the cluster lists them in its responses.
 func (c *cluster) listedReplicas(p *partition, replicas []int32) []int32 {
-	// A broker that lags can pass an older list, to which p.removing does not apply.
+	// If the answering broker lags, replicas can be older than p.replicas. p.removing does not apply to such a list.
 	if c.behaves(ListTargets) && len(p.removing) > 0 && slices.Equal(replicas, p.replicas) {
 		return without(replicas, p.removing)
 	}
@@ -180,7 +181,8 @@ func remoteLogDir(local []kmsg.DescribeLogDirsResponseDir) kmsg.DescribeLogDirsR
 	return remote
 }
 
-// shownPrincipal returns a principal as DescribeAcls shows it.
+// shownPrincipal returns a principal as DescribeAcls shows it. byName means that the request asks for names
+// instead of numbers: see NumberPrincipals.
 func (c *cluster) shownPrincipal(principal string, byName bool) string {
 	switch {
 	case byName:
@@ -223,7 +225,8 @@ func (c *cluster) moveOneReplica(t *topic) {
 			c.reportDisturbance(Disturbance{Topic: t.name})
 			// The move is refused if it keeps an unregistered broker. The cluster then skips this
 			// turn.
-			_ = c.reassign(p, with(p.replicas[:len(p.replicas)-1], b.id))
+			allButLast := p.replicas[:len(p.replicas)-1]
+			_ = c.reassign(p, with(allButLast, b.id))
 			return
 		}
 	}

@@ -17,8 +17,9 @@ import (
 // brokerConfig describes a config that brokers have and topics do not inherit.
 type brokerConfig struct {
 	kind state.ConfigType
-	// value is the default. If the config has no default, the field unset is true.
+	// value is the default.
 	value string
+	// unset means that the config has no default.
 	unset bool
 	// readOnly means that the config cannot be changed while the broker runs.
 	readOnly bool
@@ -30,7 +31,7 @@ type brokerConfig struct {
 var (
 	// topicConfigs has the topic configs by name.
 	topicConfigs = map[string]*state.TopicConfig{}
-	// inheritedFrom has the same configs by the name of the broker config that they inherit.
+	// inheritedFrom has the topic config that inherits from each broker config, by the name of the broker config.
 	inheritedFrom = map[string]*state.TopicConfig{}
 	brokerConfigs = map[string]brokerConfig{
 		state.LeaderRate:          {kind: state.TypeLong, unset: true},
@@ -91,7 +92,8 @@ func valueProblem(k *state.TopicConfig, value string) string {
 		return "String must be one of: " + strings.Join(valid.Words, ", ")
 	}
 	hasRange := valid.Min != valid.Max
-	if !hasRange || value == valid.Also {
+	isValidOutsideRange := value == valid.Also
+	if !hasRange || isValidOutsideRange {
 		return ""
 	}
 	n, _ := strconv.ParseFloat(strings.TrimSpace(value), 64)
@@ -239,7 +241,7 @@ func (c *cluster) topicValue(t *topic, key string, b *broker) (string, kmsg.Conf
 // checkCombination returns an error if the topic's configs conflict after the changes. A nil value
 // deletes an override.
 func (c *cluster) checkCombination(t *topic, changes map[string]*string) error {
-	after := func(key string) (string, bool) {
+	valueAfter := func(key string) (_ string, known bool) {
 		value, changed := changes[key]
 		if value != nil {
 			return *value, true
@@ -252,7 +254,7 @@ func (c *cluster) checkCombination(t *topic, changes map[string]*string) error {
 		return effective, true
 	}
 	wasTiered := strings.EqualFold(t.overrides[state.RemoteStorage], "true")
-	if conflicts := state.ConfigConflicts(after, wasTiered); len(conflicts) > 0 {
+	if conflicts := state.ConfigConflicts(valueAfter, wasTiered); len(conflicts) > 0 {
 		return refuse(kerr.InvalidConfig, "%s", conflicts[0].Problem)
 	}
 	return nil

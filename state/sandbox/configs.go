@@ -22,7 +22,7 @@ type (
 )
 
 func describeConfigs(c *call, req *kmsg.DescribeConfigsRequest, resp *kmsg.DescribeConfigsResponse) {
-	shown := c.asShown()
+	shown := c.asShown() // A broker that lags shows an earlier state.
 	for i := range req.Resources {
 		r := &req.Resources[i]
 		out := &resp.Resources[i]
@@ -56,7 +56,7 @@ func (c *call) configsOf(kind kmsg.ConfigResourceType, name string, keys []strin
 		}
 		return c.topicEntries(t, keys), nil
 	case kmsg.ConfigResourceTypeBroker:
-		if name == "" {
+		if name == "" { // the defaults for all brokers
 			return c.defaultEntries(), c.valuesError(state.BrokerDefaults)
 		}
 		if err := c.checkOwnID(name, "Unexpected broker id, expected %d or empty string, but received %s"); err != nil {
@@ -69,15 +69,15 @@ func (c *call) configsOf(kind kmsg.ConfigResourceType, name string, keys []strin
 	return nil, refuse(kerr.InvalidRequest, "Unsupported resource type: %d", kind)
 }
 
-// checkOwnID returns an error if a resource's name is not the id of the broker that received the request. text is the
-// error's format string, and takes the broker's id and the name.
-func (c *call) checkOwnID(name, text string) error {
+// checkOwnID returns an error if a resource's name is not the id of the broker that received the request. The error's
+// format takes the broker's id and the name.
+func (c *call) checkOwnID(name, format string) error {
 	id, err := strconv.ParseInt(name, 10, 32)
 	if err != nil {
 		return refuse(kerr.InvalidRequest, "Node id must be an integer, but it is: %s", name)
 	}
 	if int32(id) != c.broker.id {
-		return refuse(kerr.InvalidRequest, text, c.broker.id, name)
+		return refuse(kerr.InvalidRequest, format, c.broker.id, name)
 	}
 	return nil
 }
@@ -96,6 +96,7 @@ func (c *call) topicEntries(t *topic, keys []string) []configEntry {
 		}
 		out = append(out, e)
 	}
+	// The initial snapshot can have topic configs that are not in state.TopicConfigs.
 	for _, key := range slices.Sorted(maps.Keys(c.otherKeys)) {
 		byDefault := setting{name: key, value: c.otherKeys[key], source: kmsg.ConfigSourceDefaultConfig}
 		out = append(out, entry(key, state.TypeString, append(c.topicSettings(t, key, c.broker), byDefault)))
@@ -173,23 +174,23 @@ func alterConfigs(c *call, req *kmsg.IncrementalAlterConfigsRequest, resp *kmsg.
 
 // alter applies the changes to one resource. It applies all of them or none.
 func (c *call) alter(r *kmsg.IncrementalAlterConfigsRequestResource, validateOnly bool) error {
-	if err := checkNames(r); err != nil {
+	if err := checkDuplicatesAndNulls(r); err != nil {
 		return err
 	}
-	t, values, err := c.overridesOf(r)
+	t, overrides, err := c.overridesOf(r)
 	if err != nil {
 		return err
 	}
-	next := map[string]*string{}
+	next := map[string]*string{} // A nil value deletes the override.
 	for _, change := range r.Configs {
-		value, err := c.checkedValue(r, t, change, values[change.Name])
+		value, err := c.checkedValue(r, t, change, overrides[change.Name])
 		if err != nil {
 			return err
 		}
 		if !c.drops(change.Name) {
 			next[change.Name] = value
 		} else if !validateOnly {
-			c.lastFault = c.now // The answer claims a change that never shows.
+			c.lastFault = c.now // Reporting success for a config that is not stored counts as a fault.
 		}
 	}
 	if t != nil {
@@ -200,12 +201,12 @@ func (c *call) alter(r *kmsg.IncrementalAlterConfigsRequestResource, validateOnl
 	if validateOnly {
 		return nil
 	}
-	c.saveCatalog()
+	c.saveCatalog() // Brokers that lag keep showing the state before this change.
 	for name, value := range next {
 		c.saveOldConfig(r.ResourceType, r.ResourceName, name)
-		delete(values, name)
+		delete(overrides, name)
 		if value != nil {
-			values[name] = *value
+			overrides[name] = *value
 		}
 	}
 	if t != nil {
@@ -269,8 +270,8 @@ func (t *topic) configsChanged(changed map[string]*string) {
 	}
 }
 
-// checkNames refuses a request that changes a config twice, or sets one to null.
-func checkNames(r *kmsg.IncrementalAlterConfigsRequestResource) error {
+// checkDuplicatesAndNulls refuses a request that changes a config twice, or sets one to null.
+func checkDuplicatesAndNulls(r *kmsg.IncrementalAlterConfigsRequestResource) error {
 	seen := map[string]bool{}
 	var null []string
 	for _, change := range r.Configs {

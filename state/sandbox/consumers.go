@@ -32,19 +32,19 @@ const maxSimulated = 100
 func (s *Sandbox) loadGroups() {
 	for _, t := range s.cluster.Snapshot.Topics {
 		for _, name := range t.ShareGroups {
-			g := s.simulatedGroup(name)
+			g := s.ensureSimulatedGroup(name)
 			g.sharedTopics = append(g.sharedTopics, t.Name)
 		}
 		for name, members := range t.Members {
-			s.simulatedGroup(name).subscribe(t.Name, min(members, maxSimulated))
+			s.ensureSimulatedGroup(name).subscribe(t.Name, min(members, maxSimulated))
 		}
 	}
 	for tp, from := range s.cluster.Snapshot.Partitions {
 		end := s.cluster.partition(tp.Topic, tp.Partition).log.end
 		for name, lag := range lagsOf(from) {
-			g := s.simulatedGroup(name)
+			g := s.ensureSimulatedGroup(name)
 			g.offsets[tp] = offset{offset: max(0, end-lag), epoch: -1}
-			if from.ReadRate.BytesPerSecond > 0 {
+			if isBeingRead := from.ReadRate.BytesPerSecond > 0; isBeingRead {
 				g.lags[tp] = lag
 			}
 		}
@@ -69,8 +69,8 @@ func lagsOf(p *state.Partition) map[string]int64 {
 	return lags
 }
 
-// simulatedGroup returns a group of the snapshot, and creates it if necessary.
-func (s *Sandbox) simulatedGroup(name string) *group {
+// ensureSimulatedGroup returns a group of the snapshot, and creates it if necessary.
+func (s *Sandbox) ensureSimulatedGroup(name string) *group {
 	if s.groups[name] == nil {
 		s.groups[name] = &group{name: name, state: groupEmpty, offsets: map[state.TopicPartition]offset{}}
 		s.groups[name].lags = map[state.TopicPartition]int64{}
@@ -78,7 +78,7 @@ func (s *Sandbox) simulatedGroup(name string) *group {
 	return s.groups[name]
 }
 
-// subscribe adds a topic to the subscriptions of the group's first members.
+// subscribe makes the given number of members subscribe to a topic. It adds members if the group has too few.
 func (g *simulatedGroup) subscribe(topic string, members int) {
 	for i := range members {
 		if i == len(g.subscriptions) {
@@ -99,7 +99,12 @@ func (c *cluster) catchUp(g *group) {
 
 // showsSimulatedMembers reports whether the group has members from the snapshot. They disappear once a real client
 // joins.
-func (g *group) showsSimulatedMembers() bool { return len(g.subscriptions) > 0 && g.idsIssued == 0 }
+func (g *group) showsSimulatedMembers() bool {
+	realClientHasJoined := g.idsIssued > 0
+	return len(g.subscriptions) > 0 && !realClientHasJoined
+}
+
+func (g *group) isShareGroup() bool { return len(g.sharedTopics) > 0 }
 
 // listing returns the group as ListGroups shows it.
 func (g *group) listing() kmsg.ListGroupsResponseGroup {
@@ -112,7 +117,7 @@ func (g *group) listing() kmsg.ListGroupsResponseGroup {
 	if g.showsSimulatedMembers() {
 		out.ProtocolType, out.GroupState = state.ConsumerProtocol, groupStable
 	}
-	if len(g.sharedTopics) > 0 {
+	if g.isShareGroup() {
 		out.ProtocolType, out.GroupType = string(state.ShareGroup), string(state.ShareGroup)
 	}
 	return out
@@ -135,7 +140,7 @@ func simulatedID(index int) string { return fmt.Sprint("sandbox-member-", index+
 // shareGroup returns a share group that this broker coordinates, or an error code.
 func (c *call) shareGroup(name string) (*group, int16) {
 	g, code := c.coordinatedGroup(name)
-	if code == 0 && len(g.sharedTopics) == 0 {
+	if code == 0 && !g.isShareGroup() {
 		code, _ = encodeError(noGroup(name))
 	}
 	return g, code

@@ -59,7 +59,8 @@ func (s *Sandbox) RestartBroker(id state.BrokerID) error {
 	}
 	l, err := c.Network.listen(b)
 	// An outgoing connection of another process can hold the port for a moment.
-	for tries := 0; err != nil && tries < 40; tries++ {
+	const maxRetries = 40
+	for retries := 0; err != nil && retries < maxRetries; retries++ {
 		time.Sleep(50 * time.Millisecond)
 		l, err = c.Network.listen(b)
 	}
@@ -71,7 +72,7 @@ func (s *Sandbox) RestartBroker(id state.BrokerID) error {
 	c.fence(b) // A broker that registers again is fenced first.
 	b.running = true
 	b.joinAt = c.now.Add(restartTime)
-	b.outdated = nil
+	b.outdated = nil // The new process does not serve stale metadata.
 	c.ratesStale = true
 	s.serve(b, l)
 	return nil
@@ -103,7 +104,7 @@ func (s *Sandbox) Traffic(topic string, id int32, bytesPerSecond int64) error {
 		return fmt.Errorf("no partition %s-%d", topic, id)
 	}
 	c.growing = slices.DeleteFunc(c.growing, func(x *partition) bool { return x == p })
-	p.applyTurnover(c.now)
+	p.applyTurnover(c.now) // The offsets must be up to date before the rate changes.
 	p.growth = float64(bytesPerSecond)
 	p.startSpan(c.now)
 	if bytesPerSecond > 0 {
@@ -191,7 +192,7 @@ func (s *Sandbox) ForeignConfig(r state.ConfigResource, key string, value *strin
 	foreign := s.foreignCall(c)
 	for _, b := range c.brokers {
 		if r.Type == state.BrokerResource && itoa(b.id) == r.Name {
-			foreign.broker = b
+			foreign.broker = b // Only the broker itself accepts changes of its configs.
 		}
 	}
 	const validateOnly = false

@@ -22,9 +22,9 @@ type logDir struct {
 	total int64
 	// initialFree is the free space that the snapshot or SetLogDir has set, or -1 if it is unknown.
 	initialFree int64
-	// initialUsed is the value that the field used had at that time.
+	// initialUsed is how many bytes were in use when initialFree was set.
 	initialUsed float64
-	// The field used is the total bytes of the replicas in this directory.
+	// used counts the bytes in this directory: replicas, future replicas, and deleted files that still take space.
 	used float64
 	// inflow is the bytes per second that copies write here. allocateBandwidth sets it.
 	inflow float64
@@ -104,14 +104,15 @@ func (b *broker) dir(p *partition) *logDir {
 // replicas, whatever their size (LogManager.nextLogDirs). It takes a cordoned or offline directory
 // only if there is no other.
 func (b *broker) nextDir() *logDir {
+	const usable, cordoned, offline = 0, 1, 2 // The lowest rank wins.
 	rank := func(d *logDir) int {
 		switch {
 		case d.offline:
-			return 2
+			return offline
 		case d.cordoned():
-			return 1
+			return cordoned
 		}
-		return 0
+		return usable
 	}
 	return slices.MinFunc(b.dirs, func(x, y *logDir) int {
 		return cmp.Or(rank(x)-rank(y), len(x.replicas)-len(y.replicas))
@@ -212,7 +213,7 @@ func (c *cluster) dropFuture(f *future) {
 // shareDirRate divides a broker's throttle for log directories among its future replicas.
 func (c *cluster) shareDirRate(b *broker) {
 	rate := c.throttleRate(b, state.LogDirRate)
-	if math.IsInf(rate, 1) {
+	if isUnthrottled := math.IsInf(rate, 1); isUnthrottled {
 		rate = float64(c.CopyRate)
 	}
 	for _, f := range b.futures {
@@ -234,6 +235,7 @@ func (c *cluster) copyFutures(b *broker, seconds float64) {
 		f.to.used += got
 		hasCaughtUp := f.rate > 0 && f.missing() < 1
 		if hasCaughtUp && !f.to.overflows() {
+			// dropLog frees the bytes of the future replica too, so they are added again below.
 			c.dropLog(f.p, b.id)
 			f.to.add(f.p)
 			f.to.used += float64(f.p.bytesAt(b.id))

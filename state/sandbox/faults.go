@@ -47,6 +47,7 @@ type Fault struct {
 	// change the lists in a metadata answer in place, because the cluster shares them.
 	Rewrite func(kmsg.Response)
 
+	// hits counts the requests that the fault has affected.
 	hits int
 	// permanent marks a fault that models how the cluster always behaves. View.LastFault ignores
 	// it.
@@ -95,6 +96,7 @@ func (s *Sandbox) matchFaults(broker int32, r received) (effect Fault) {
 		}
 		effect.Delay += f.Delay
 		effect.Code = cmp.Or(f.Code, effect.Code)
+		// A broker cuts the connection if it gets a request that it does not support.
 		effect.NoRequest = effect.NoRequest || f.NoRequest || f.Unknown
 		effect.NoAnswer = effect.NoAnswer || f.NoAnswer
 		if f.Rewrite != nil {
@@ -140,12 +142,14 @@ type hiddenKey struct {
 // hiddenConfig is a config whose new value DescribeConfigs does not show yet.
 type hiddenConfig struct {
 	// old is the entry that readers still see, or nil if the config was not set.
-	old   *configEntry
+	old *configEntry
+	// until is the earliest time at which the new value appears.
 	until time.Time
-	reads int
+	// readsLeft is how many more reads must see the old value, even after that time.
+	readsLeft int
 }
 
-func (h *hiddenConfig) expired(now time.Time) bool { return h.reads <= 0 && !now.Before(h.until) }
+func (h *hiddenConfig) expired(now time.Time) bool { return h.readsLeft <= 0 && !now.Before(h.until) }
 
 // HideConfig makes DescribeConfigs show new values of a key late. A new value appears only after
 // the delay has passed and the old value was read the given number of times. In Kafka, the delay is
@@ -174,7 +178,7 @@ func (c *call) saveOldConfig(kind kmsg.ConfigResourceType, name, key string) {
 			}
 		}
 		hidden.until = c.now.Add(rule.delay)
-		hidden.reads = rule.reads
+		hidden.readsLeft = rule.reads
 	}
 }
 
@@ -190,7 +194,7 @@ func (c *call) visible(r *kmsg.DescribeConfigsRequestResource, entries []configE
 			delete(c.sandbox.hidden, k)
 			continue
 		}
-		h.reads--
+		h.readsLeft--
 		c.lastFault = c.now
 		entries = slices.DeleteFunc(entries, func(e configEntry) bool { return e.Name == k.key })
 		if h.old != nil {

@@ -30,8 +30,8 @@ func (c *call) await(ready func() bool) bool {
 	}
 }
 
-// awaitGroup is like await for a member's request, but the caller must hold the lock. The member's
-// session does not expire while it waits.
+// awaitGroup makes a member's request wait until ready returns true. Unlike await, it must be called with the lock
+// held. The member's session does not expire during the wait.
 func (c *call) awaitGroup(g *group, m *member, ready func() bool) bool {
 	m.waiting++
 	c.sandbox.mu.Unlock()
@@ -62,17 +62,19 @@ func joinGroup(c *call, req *kmsg.JoinGroupRequest, resp *kmsg.JoinGroupResponse
 	if code != 0 {
 		return
 	}
+	// As in Kafka, only a follower with unchanged protocols can rejoin a stable group without a rebalance.
 	needsRebalance := g.state != groupStable || m.id == g.leader || !m.hasProtocols(req.Protocols)
 	if needsRebalance {
 		m.protocols = req.Protocols
-		if len(g.active()) == 1 {
+		if isOnlyMember := len(g.active()) == 1; isOnlyMember {
 			g.protocolType = req.ProtocolType
 		}
 		g.startRebalance()
 		m.joined = true
 		generation := g.generation
-		if !c.awaitGroup(g, m, func() bool { return g.generation > generation || g.hasLeft(m) }) {
-			return
+		rebalancedOrLeft := func() bool { return g.generation > generation || g.hasLeft(m) }
+		if !c.awaitGroup(g, m, rebalancedOrLeft) {
+			return // The sandbox is closed.
 		}
 		if g.hasLeft(m) {
 			resp.ErrorCode = kerr.UnknownMemberID.Code
@@ -160,7 +162,8 @@ func syncGroup(c *call, req *kmsg.SyncGroupRequest, resp *kmsg.SyncGroupResponse
 		g.state = groupStable
 	}
 	c.awaitGroup(g, m, func() bool {
-		return g.state != groupCompleting || g.generation != req.Generation || g.hasLeft(m)
+		awaitsAssignments := g.state == groupCompleting && g.generation == req.Generation
+		return !awaitsAssignments || g.hasLeft(m)
 	})
 	switch {
 	case g.hasLeft(m):

@@ -128,14 +128,15 @@ func (g *group) newID(client string) string {
 // advance removes members whose session has expired, or that have missed a rebalance. Once all
 // others have joined, it starts the next generation.
 func (g *group) advance(now time.Time) {
-	late := g.state == groupPreparing && now.After(g.rebalanceDeadline)
+	isPastDeadline := g.state == groupPreparing && now.After(g.rebalanceDeadline)
 	g.leave(func(m *member) bool {
 		sessionExpired := m.waiting == 0 && now.Sub(m.lastSeen) > m.sessionTimeout
-		missedRebalance := late && !m.joined && !m.pending
+		missedRebalance := isPastDeadline && !m.joined && !m.pending
 		return sessionExpired || missedRebalance
 	})
 	all := g.active()
-	if g.state != groupPreparing || slices.ContainsFunc(all, func(m *member) bool { return !m.joined }) {
+	allHaveJoined := lists.All(all, func(m *member) bool { return m.joined })
+	if g.state != groupPreparing || !allHaveJoined {
 		return
 	}
 	g.generation++
@@ -154,6 +155,7 @@ func (g *group) advance(now time.Time) {
 func (g *group) leave(who func(*member) bool) bool {
 	leaving := lists.Filter(g.members, who)
 	g.members = slices.DeleteFunc(g.members, func(m *member) bool { return slices.Contains(leaving, m) })
+	// A pending member has no assignment, so its leaving needs no rebalance.
 	if slices.ContainsFunc(leaving, func(m *member) bool { return !m.pending }) {
 		g.startRebalance()
 	}
@@ -188,7 +190,8 @@ func (g *group) startRebalance() {
 	g.rebalanceDeadline = time.Now().Add(longest)
 }
 
-// selectProtocol returns the protocol that all members support and most of them prefer.
+// selectProtocol returns the protocol that gets the most votes. Each member votes for the first of its protocols
+// that all members support. The first member's order breaks a tie.
 func selectProtocol(all []*member) string {
 	votes := map[string]int{}
 	for _, m := range all {
@@ -232,7 +235,8 @@ func describeGroups(c *call, req *kmsg.DescribeGroupsRequest, resp *kmsg.Describ
 		}
 		out.State = g.state
 		out.ProtocolType = g.protocolType
-		if g.state == groupDead && req.Version >= 6 {
+		reportsMissingGroups := req.Version >= 6 // Older versions only show the state Dead.
+		if g.state == groupDead && reportsMissingGroups {
 			out.ErrorCode, out.ErrorMessage = encodeError(noGroup(g.name))
 		}
 		if g.state == groupStable {

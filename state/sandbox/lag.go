@@ -132,6 +132,7 @@ func (c *call) asShown() *call {
 	}
 	old := past[0].state
 	shown := *c
+	// A call embeds a pointer to its cluster. Copy the cluster too, so that the next lines leave the real one alone.
 	shown.cluster = new(*c.cluster)
 	shown.names = old.names
 	shown.topics = old.topics

@@ -64,8 +64,8 @@ func (c *cluster) trimELR(p *partition) {
 	}
 }
 
-// effectiveMinISR returns how many replicas must be in sync for a write with acks=all. The result
-// can be capped at the number of replicas, which includes those that are being added
+// effectiveMinISR returns how many replicas must be in sync for a write with acks=all. Some clusters
+// cap the min ISR at the number of replicas, including those that are being added
 // (Partition.effectiveMinIsr).
 func (c *cluster) effectiveMinISR(p *partition) int {
 	if c.Snapshot.CapsMinISR() {
@@ -133,7 +133,8 @@ func (c *cluster) electOutsideISR(p *partition, id int32) {
 	for _, other := range p.replicas {
 		if f := p.follower(other); f != nil {
 			kept := min(int64(f.bytes), size)
-			c.useDisk(p, other, float64(kept)-float64(p.bytesAt(other)))
+			sizeChange := float64(kept) - float64(p.bytesAt(other))
+			c.useDisk(p, other, sizeChange)
 			f.bytes = float64(kept)
 			f.caughtUp = false
 		}
@@ -222,8 +223,8 @@ const (
 )
 
 func electLeaders(c *call, req *kmsg.ElectLeadersRequest, resp *kmsg.ElectLeadersResponse) {
-	all := req.Topics == nil
-	if all {
+	isForAllTopics := req.Topics == nil
+	if isForAllTopics {
 		for _, name := range c.names {
 			t := kmsg.ElectLeadersRequestTopic{Topic: name}
 			for _, p := range c.topics[name].partitions {
@@ -231,7 +232,9 @@ func electLeaders(c *call, req *kmsg.ElectLeadersRequest, resp *kmsg.ElectLeader
 			}
 			req.Topics = append(req.Topics, t)
 		}
-		*resp = *answerTo(req, 0).(*kmsg.ElectLeadersResponse)
+		// The response needs an item for each partition that was just added to the request.
+		const noError = 0
+		*resp = *answerTo(req, noError).(*kmsg.ElectLeadersResponse)
 	}
 	if req.ElectionType != preferredElection && req.ElectionType != uncleanElection {
 		resp.ErrorCode = kerr.InvalidRequest.Code
@@ -242,13 +245,13 @@ func electLeaders(c *call, req *kmsg.ElectLeadersRequest, resp *kmsg.ElectLeader
 			p := &t.Partitions[j]
 			p.ErrorCode, p.ErrorMessage = encodeError(c.elect(t.Topic, p.Partition, req.ElectionType))
 		}
-		if all {
+		if isForAllTopics { // Such an answer omits the partitions that needed no election.
 			t.Partitions = slices.DeleteFunc(t.Partitions, func(p kmsg.ElectLeadersResponseTopicPartition) bool {
 				return p.ErrorCode == kerr.ElectionNotNeeded.Code
 			})
 		}
 	}
-	if all {
+	if isForAllTopics {
 		isEmpty := func(t kmsg.ElectLeadersResponseTopic) bool { return len(t.Partitions) == 0 }
 		resp.Topics = slices.DeleteFunc(resp.Topics, isEmpty)
 	}
@@ -268,18 +271,18 @@ func (c *cluster) elect(name string, id int32, kind int8) error {
 	if kind == uncleanElection {
 		return c.electUnclean(p)
 	}
-	first := p.replicas[0]
-	eligible := slices.Contains(p.isr, first) || (len(p.isr) == 0 && slices.Contains(p.elr, first))
+	preferred := p.replicas[0]
+	eligible := slices.Contains(p.isr, preferred) || (len(p.isr) == 0 && slices.Contains(p.elr, preferred))
 	switch {
-	case p.leader == first:
+	case p.leader == preferred:
 		return refuse(kerr.ElectionNotNeeded, "Leader election not needed for topic partition.")
-	case !c.usable(p, first) || !eligible:
+	case !c.usable(p, preferred) || !eligible:
 		return refuse(kerr.PreferredLeaderNotAvailable, "The preferred leader was not available.")
 	}
-	if !slices.Contains(p.isr, first) {
-		c.electOutsideISR(p, first)
+	if !slices.Contains(p.isr, preferred) {
+		c.electOutsideISR(p, preferred)
 	}
-	c.setLeader(p, first)
+	c.setLeader(p, preferred)
 	return nil
 }
 

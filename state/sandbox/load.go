@@ -35,6 +35,7 @@ func load(o Options) (*cluster, error) {
 			return nil, err
 		}
 	}
+	// Replica lists can still name brokers that are no longer registered.
 	for _, p := range s.Partitions {
 		for _, id := range p.Replicas {
 			if c.byID[int32(id)] != nil {
@@ -163,11 +164,12 @@ func (c *cluster) loadInherited(s *state.Snapshot) {
 				continue
 			}
 			hasMinISR = hasMinISR || key == state.MinISRConfig
+			// Another release of Kafka can have another default, which the sandbox shows as a static config.
+			hasOtherDefault := v.Source == state.SourceDefault && v.Value != k.Default
 			switch {
 			case v.Source == state.SourceCluster || v.Source == state.SourceBroker:
 				c.defaults[k.Broker] = v.Value
-			// Another release of Kafka can have another default, which the sandbox shows as a static config.
-			case v.Source == state.SourceStatic || (v.Source == state.SourceDefault && v.Value != k.Default):
+			case v.Source == state.SourceStatic || hasOtherDefault:
 				c.static[k.Broker] = v.Value
 			}
 		}
@@ -182,6 +184,7 @@ func (c *cluster) loadTopic(from *state.Topic) error {
 		return fmt.Errorf("sandbox: topic %q is listed twice", from.Name)
 	}
 	t := c.addTopic(from.Name)
+	// A valid id from the snapshot replaces the generated one.
 	if id, err := base64.RawURLEncoding.DecodeString(from.ID); err == nil && len(id) == len(t.id) {
 		delete(c.topicIDs, t.id)
 		t.id = [16]byte(id)
@@ -253,9 +256,9 @@ func (p *partition) loadOffsets(from *state.Partition, fromTopic *state.Topic) {
 	l := &p.log
 	if o := from.Offsets; o != nil {
 		l.start = o.Earliest
-		l.remote = o.Earliest - fromTopic.StartOf(from)
+		l.remote = o.Earliest - fromTopic.StartOf(from) // These records are only in tiered storage.
 		records := o.Latest - o.Earliest
-		if isPlausible := records > p.size/maxRecordSize; isPlausible {
+		if recordsFitLimit := records > p.size/maxRecordSize; recordsFitLimit {
 			l.end = o.Latest
 			l.recordSize = p.size / records
 			return
@@ -275,6 +278,7 @@ func (p *partition) loadOffsets(from *state.Partition, fromTopic *state.Topic) {
 func (c *cluster) loadFollowers(p *partition, copied map[state.BrokerID]int64) {
 	c.updateFollowers(p, float64(p.size))
 	for _, f := range p.followers {
+		// The follower existed before the snapshot, so it appears and copies without the usual delays.
 		f.visibleAt = time.Time{}
 		f.startAt = time.Time{}
 		if bytes, shown := copied[state.BrokerID(f.broker)]; shown || slices.Contains(p.adding, f.broker) {
@@ -289,7 +293,7 @@ func (c *cluster) loadFollowers(p *partition, copied map[state.BrokerID]int64) {
 	}
 	c.ensureLeader(p)
 	c.completeMove(p)
-	p.epoch = 0
+	p.epoch = 0 // Changes during loading do not count.
 }
 
 // loadLog puts a replica into the log directory that the snapshot names. If the snapshot names
@@ -308,6 +312,7 @@ func (c *cluster) loadLog(p *partition, from *state.Partition, id state.BrokerID
 	}
 	d.add(p)
 	d.used += float64(p.size - from.LeftToCopy(id))
+	// Resume a move between log dirs. Kafka calls the copy in the target dir a future replica.
 	if to := b.dirAt(from.Future[id].Path); to != nil && to != d && !to.offline {
 		f := &future{p: p, to: to, bytes: float64(min(from.Future[id].Bytes, p.size))}
 		to.used += f.bytes

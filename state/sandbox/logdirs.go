@@ -9,7 +9,8 @@ import (
 	"ballast/state"
 )
 
-// This file answers DescribeLogDirs and AlterReplicaLogDirs. disks.go simulates the directories.
+// This file answers DescribeLogDirs and AlterReplicaLogDirs. disks.go simulates the directories. A future
+// replica is the copy that a broker makes while it moves a replica to another of its directories.
 
 func describeLogDirs(c *call, req *kmsg.DescribeLogDirsRequest, resp *kmsg.DescribeLogDirsResponse) {
 	for _, d := range c.broker.dirs {
@@ -90,7 +91,7 @@ func (c *call) describeReplica(p *partition, d *logDir) (out kmsg.DescribeLogDir
 	out.Size = max(0, p.bytesAt(d.broker.id)-d.skippedBytes(p))
 	f := p.follower(d.broker.id)
 	if f != nil && !f.caughtUp {
-		out.Size -= out.Size % c.SizeStep
+		out.Size -= out.Size % c.SizeStep // Round down, because in Kafka a throttled copy grows in bursts.
 	}
 	isTooNew := f != nil && c.now.Before(f.visibleAt)
 	return out, !isTooNew
@@ -148,8 +149,9 @@ func (c *call) alterLogDir(tp state.TopicPartition, path string) int16 {
 	}
 	f := b.future(p)
 	if f != nil && f.to == to {
-		return 0
+		return 0 // The replica is already moving there.
 	}
+	// Any other move of the replica is cancelled. A new one starts unless the request names the present directory.
 	c.dropFuture(f)
 	if b.dir(p) != to {
 		b.futures = append(b.futures, &future{p: p, to: to})

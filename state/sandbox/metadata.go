@@ -15,17 +15,18 @@ import (
 // metadata answers a Metadata request. A broker that is cut off gives its outdated answer; see
 // Sandbox.CutOff.
 func metadata(c *call, req *kmsg.MetadataRequest, resp *kmsg.MetadataResponse) {
+	// A null list asks for all topics. Version 0 has no null, and uses the empty list instead.
 	all := req.Topics == nil || (req.Version == 0 && len(req.Topics) == 0)
 	if old := c.broker.outdated; old != nil {
 		old.answerTo(all, resp)
 		c.lastFault = c.now
 		old.left--
-		if old.left == 0 {
+		if old.left == 0 { // A count that starts at 0 or below never gets here, and means no limit.
 			c.broker.outdated = nil
 		}
 		return
 	}
-	c = c.asShown()
+	c = c.asShown() // A broker that lags shows the topics of an earlier time.
 	resp.ClusterID = &c.id
 	resp.ControllerID = c.controller
 	for _, b := range c.live() {
@@ -43,6 +44,8 @@ func metadata(c *call, req *kmsg.MetadataRequest, resp *kmsg.MetadataResponse) {
 		}
 		return
 	}
+	// The response already has an item for each requested topic, with its name or only its id. Each item first gets the
+	// error for a missing topic, which showTopic clears.
 	for i := range resp.Topics {
 		out := &resp.Topics[i]
 		t := c.topicIDs[out.TopicID]
@@ -213,19 +216,18 @@ func describeQuorum(c *call, _ *kmsg.DescribeQuorumRequest, resp *kmsg.DescribeQ
 		voters = []int32{separateController}
 	}
 	member := func(id int32) kmsg.DescribeQuorumResponseTopicPartitionReplicaState {
-		lagging := state.Voter{ID: state.BrokerID(id), CaughtUp: false}
-		isDedicatedController := c.Snapshot.Broker(lagging.ID) == nil
-		if isDedicatedController && slices.Contains(c.Snapshot.Voters, lagging) {
-			return kmsg.DescribeQuorumResponseTopicPartitionReplicaState{
-				ReplicaID:             id,
-				LastFetchTimestamp:    -1,
-				LastCaughtUpTimestamp: -1,
-			}
+		const never = -1
+		node := state.BrokerID(id)
+		isDedicatedController := c.Snapshot.Broker(node) == nil
+		lagsInSnapshot := slices.Contains(c.Snapshot.Voters, state.Voter{ID: node, CaughtUp: false})
+		caughtUpAt := c.now.UnixMilli()
+		if isDedicatedController && lagsInSnapshot {
+			caughtUpAt = never
 		}
 		return kmsg.DescribeQuorumResponseTopicPartitionReplicaState{
 			ReplicaID:             id,
-			LastFetchTimestamp:    c.now.UnixMilli(),
-			LastCaughtUpTimestamp: c.now.UnixMilli(),
+			LastFetchTimestamp:    caughtUpAt,
+			LastCaughtUpTimestamp: caughtUpAt,
 		}
 	}
 	for i := range resp.Topics {

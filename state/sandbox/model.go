@@ -39,7 +39,8 @@ type broker struct {
 	// changedAt is when the broker last stopped or was unfenced.
 	changedAt time.Time
 	dirs      []*logDir
-	futures   []*future
+	// futures has the copies that are being made between the broker's log dirs.
+	futures []*future
 	// chosenDirs has the log dirs that AlterReplicaLogDirs chose for replicas that do not exist
 	// yet.
 	chosenDirs map[state.TopicPartition]*logDir
@@ -87,7 +88,7 @@ type partition struct {
 	id       int32
 	replicas []int32
 	isr      []int32
-	elr      []int32
+	elr      []int32 // These are the eligible leader replicas (KIP-966).
 	adding   []int32
 	removing []int32
 	leader   int32
@@ -251,6 +252,7 @@ type cluster struct {
 	quotaSpentUntil time.Time
 }
 
+// alive reports whether the controller counts a broker as up. Its process may already have stopped; see running.
 func (c *cluster) alive(id int32) bool {
 	b := c.byID[id]
 	return b != nil && !b.fenced
@@ -287,6 +289,7 @@ func (c *cluster) removeTopic(t *topic) {
 			c.storedBytes -= int64(len(b.data))
 		}
 		for _, id := range p.replicas {
+			// Kafka deletes the files after a delay, so they still use disk space until then.
 			c.byID[id].dir(p).keepUntil(c.now.Add(deleteDelay), p.bytesAt(id))
 			c.dropLog(p, id)
 		}

@@ -56,7 +56,7 @@ func (v View) Topic(name string) *state.Topic {
 		return nil
 	}
 	readable := *t
-	readable.denied = false
+	readable.denied = false // Sandbox.DenyConfigs hides configs only from clients.
 	return new(v.cluster.topicState(&readable))
 }
 
@@ -78,7 +78,7 @@ func (v View) Override(r state.ConfigResource, key string) string {
 			return b.dynamic[key]
 		}
 	}
-	return v.cluster.defaults[key]
+	return v.cluster.defaults[key] // A resource that names no broker stands for the defaults of all brokers.
 }
 
 // TopicNames returns the names of all topics, sorted.
@@ -107,7 +107,8 @@ type Replication struct {
 	InFlight bool
 	// Bytes is the size of the leader's log.
 	Bytes int64
-	// Copying has the bytes of each added replica that is not in sync yet, including skipped bytes.
+	// Copying has the bytes of each added replica that is not in sync yet. That includes the bytes that the replica
+	// skipped because they are in tiered storage.
 	Copying map[state.BrokerID]int64
 	// Futures has the bytes of each copy to another log dir of the same broker.
 	Futures map[state.BrokerID]int64

@@ -13,6 +13,8 @@ import (
 
 // This file answers the requests for a group's coordinator and its committed offsets.
 
+// findCoordinator answers for one group, and from version 4 on for several (KIP-699). For those versions, resp
+// already has an item with the key of each group.
 func findCoordinator(c *call, req *kmsg.FindCoordinatorRequest, resp *kmsg.FindCoordinatorResponse) {
 	if req.Version < 4 {
 		resp.Coordinators = []kmsg.FindCoordinatorResponseCoordinator{{Key: req.CoordinatorKey}}
@@ -66,9 +68,11 @@ func commitOffsets(c *call, req *kmsg.OffsetCommitRequest, resp *kmsg.OffsetComm
 // come from a member of the current generation. A request without a member can commit only for a
 // group without members.
 func (c *call) committer(req *kmsg.OffsetCommitRequest) (*group, int16) {
-	if req.Generation >= 0 || req.MemberID != "" {
+	claimsMembership := req.Generation >= 0 || req.MemberID != ""
+	if claimsMembership {
 		g, m, code := c.currentMember(req.Group, req.MemberID, req.Generation)
-		if m != nil { // A member can still commit while the group prepares a rebalance.
+		// While the group prepares a rebalance, a valid member comes with an error code. It can still commit.
+		if m != nil {
 			code = 0
 		}
 		if code == 0 && g.state == groupCompleting {

@@ -76,7 +76,7 @@ func (c *cluster) nextEvent(to time.Time) time.Time {
 				consider(c.after(bytesToOverflow / d.inflow))
 			}
 		}
-		for _, f := range b.futures {
+		for _, f := range b.futures { // A future replica is a copy to another log dir of the same broker.
 			if catchUpRate := f.rate - f.p.growth; catchUpRate > 0 {
 				consider(c.after(f.missing() / catchUpRate))
 			}
@@ -126,10 +126,11 @@ func (c *cluster) copyFor(d time.Duration) {
 		if f.removed || f.caughtUp {
 			continue
 		}
-		onDisk := f.bytes - f.skipped
+		onDisk := f.bytes - f.skipped // The skipped bytes are in tiered storage.
 		missing := float64(f.p.size) - f.bytes
 		copied := min(f.rate*seconds, missing)
-		// The rate can be negative. A replica then loses at most the bytes on its disk.
+		// The rate is negative if retention deletes faster than the replica copies. The replica cannot lose more
+		// than it has on disk.
 		copied = max(-onDisk, copied)
 		if copied == 0 && f.bytes < float64(f.p.size) {
 			continue
@@ -140,7 +141,7 @@ func (c *cluster) copyFor(d time.Duration) {
 		if isComplete && c.canCopy(f) {
 			c.reserveSkipped(f)
 			f.caughtUp = true
-			f.joinAt = c.now.Add(d + joinDelay)
+			f.joinAt = c.now.Add(d + joinDelay) // The clock has not advanced by d yet.
 			c.ratesStale = true
 		}
 	}

@@ -60,7 +60,7 @@ func (c *call) checkReassignment(
 		return nil, refuse(kerr.UnknownTopicOrPartition, "Unable to find partition %s:%d.", name, entry.Partition)
 	case n > maxEntries:
 		return nil, refuse(kerr.UnknownServerError, "")
-	case entry.Replicas == nil:
+	case entry.Replicas == nil: // The entry cancels a move.
 		_, _, err := c.reverted(p)
 		return p, err
 	}
@@ -138,7 +138,7 @@ func (c *cluster) reassign(p *partition, target []int32) error {
 }
 
 // completeMove ends a reassignment once its added replicas are in sync. The other target
-// replicas must be in sync, too, if the replication factor shrinks or with Options.Before43.
+// replicas must be in sync, too, if the replication factor shrinks or Kafka is older than 4.3.
 // Kafka ignores min.insync.replicas here.
 func (c *cluster) completeMove(p *partition) {
 	if !p.inFlight() {
@@ -161,8 +161,8 @@ func (c *cluster) completeMove(p *partition) {
 // setAssignment sets a partition's replicas and ISR, and ends any move in flight.
 func (c *cluster) setAssignment(p *partition, replicas, isr []int32) {
 	c.saveMetadata(p)
-	before := p.replicas
-	leader := p.leader
+	removesReplica := !containsAll(replicas, p.replicas)
+	leaderBefore := p.leader
 	for _, id := range without(p.replicas, replicas) {
 		c.dropLog(p, id)
 	}
@@ -175,7 +175,7 @@ func (c *cluster) setAssignment(p *partition, replicas, isr []int32) {
 	c.updateFollowers(p, 0)
 	c.ensureLeader(p)
 	// Removing a replica raises the leader epoch. If the leader has changed, setLeader has done that already.
-	if p.leader == leader && !containsAll(replicas, before) {
+	if removesReplica && p.leader == leaderBefore {
 		p.epoch++
 	}
 	c.ratesStale = true
@@ -196,7 +196,7 @@ func (c *cluster) reverted(p *partition) (replicas, isr []int32, err error) {
 				"Unable to revert partition assignment for %s:%d because it would require an unclean leader election.",
 				p.topic.name, p.id)
 		}
-		isr = slices.Clip(replicas[:1])
+		isr = slices.Clip(replicas[:1]) // The unclean election declares the first replica to be in sync.
 	}
 	return replicas, isr, nil
 }

@@ -21,16 +21,17 @@ const maxStoredBytes = 256 << 20
 
 // batchHeader is the size of a record batch's header (magic 2). The other constants are the byte
 // positions of the header's fields. The producer id, epoch and first sequence number lie between
-// atProducer and atRecords.
+// atProducer and atRecordCount.
 const (
-	batchHeader = 61
-	atEpoch     = 12
-	atMagic     = 16
-	atLastDelta = 23
-	atFirstTime = 27
-	atMaxTime   = 35
-	atProducer  = 43
-	atRecords   = 57
+	batchHeader   = 61
+	atBaseOffset  = 0
+	atLeaderEpoch = 12
+	atMagic       = 16
+	atLastDelta   = 23
+	atFirstTime   = 27
+	atMaxTime     = 35
+	atProducer    = 43
+	atRecordCount = 57
 )
 
 func produce(c *call, req *kmsg.ProduceRequest, resp *kmsg.ProduceResponse) {
@@ -83,8 +84,8 @@ func (c *call) append(p *partition, records []byte, acks int16) (int64, int16) {
 	if original, ok := p.log.findDuplicate(records); ok {
 		return original, 0
 	}
-	binary.BigEndian.PutUint64(records, uint64(first))
-	binary.BigEndian.PutUint32(records[atEpoch:], uint32(p.epoch))
+	binary.BigEndian.PutUint64(records[atBaseOffset:], uint64(first))
+	binary.BigEndian.PutUint32(records[atLeaderEpoch:], uint32(p.epoch))
 	if c.storedBytes+int64(len(records)) <= maxStoredBytes {
 		c.storedBytes += int64(len(records))
 		p.log.batches = append(p.log.batches, batch{first: first, last: first + n - 1, data: records})
@@ -223,16 +224,8 @@ func (c *cluster) deleteBefore(p *partition, offset int64) (int64, int16) {
 	if offset > l.start {
 		recordsLeft, recordsBefore := float64(l.end-offset), float64(l.end-l.start)
 		bytesLeft := int64(float64(p.size) * recordsLeft / recordsBefore)
-		for _, f := range p.followers {
-			if !f.caughtUp {
-				kept := min(f.bytes, float64(bytesLeft))
-				c.useDisk(p, f.broker, kept-f.bytes)
-				f.bytes = kept
-				c.useDisk(p, f.broker, f.skipped)
-				f.skipped = 0
-			}
-		}
-		c.grow(p, bytesLeft-p.size) // The growth is negative.
+		c.trimLaggingFollowers(p, bytesLeft)
+		c.grow(p, bytesLeft-p.size) // The negative growth shrinks the replicas that are in sync.
 		at := l.batchIndex(offset)
 		for _, b := range l.batches[:at] {
 			c.storedBytes -= int64(len(b.data))
@@ -242,6 +235,21 @@ func (c *cluster) deleteBefore(p *partition, offset int64) (int64, int16) {
 		c.ratesStale = true
 	}
 	return l.start - l.remote, 0
+}
+
+// trimLaggingFollowers shrinks each follower that has not caught up to at most maxBytes.
+func (c *cluster) trimLaggingFollowers(p *partition, maxBytes int64) {
+	for _, f := range p.followers {
+		if f.caughtUp {
+			continue
+		}
+		kept := min(f.bytes, float64(maxBytes))
+		c.useDisk(p, f.broker, kept-f.bytes)
+		f.bytes = kept
+		// f.bytes has included skipped tiered bytes, which used no disk space. From now on, all of it is on the disk.
+		c.useDisk(p, f.broker, f.skipped)
+		f.skipped = 0
+	}
 }
 
 // recordBytes is the number of bytes that count as one record if a partition gets
@@ -306,7 +314,7 @@ func (l *log) findDuplicate(records []byte) (int64, bool) {
 	}
 	for i := len(l.batches) - 1; i >= 0; i-- {
 		if b := l.batches[i]; producerOf(b.data) == producerOf(records) {
-			sameSequence := string(b.data[atProducer:atRecords]) == string(records[atProducer:atRecords])
+			sameSequence := string(b.data[atProducer:atRecordCount]) == string(records[atProducer:atRecordCount])
 			return b.first, sameSequence
 		}
 	}
@@ -340,6 +348,7 @@ func (l *log) newestRecord(now time.Time) (offset, recordTime int64) {
 	if l.start == l.end {
 		return -1, -1
 	}
+	// Search for the first timestamp at which offsetAt finds no record. The newest record is a millisecond older.
 	isAfterAll := func(timestamp int) bool {
 		at, _ := l.offsetAt(int64(timestamp), now)
 		return at < 0

@@ -28,7 +28,7 @@ type Request struct {
 	Message kmsg.Request
 }
 
-// maxLogged is how many of the latest requests the log always keeps. It drops older ones.
+// maxLogged is how many of the latest requests the log always keeps. At twice that number, it drops the older half.
 const maxLogged = 20_000
 
 // logRequest adds a request to those that Requests returns.

@@ -32,9 +32,8 @@ func encodeError(err error) (code int16, message *string) {
 	return e.Code, &e.Message
 }
 
-// answerTo returns a response with an item for each item of the request, and the code in all
-// of its error fields, like Kafka's getErrorResponse. It uses reflection, so that a Fault
-// works for every request.
+// answerTo returns a response with an item for each item of the request, like Kafka's getErrorResponse. It sets every
+// error field to the given code. It uses reflection, so that a Fault works for every request.
 func answerTo(r kmsg.Request, code int16) kmsg.Response {
 	resp := r.ResponseKind()
 	mirror(reflect.ValueOf(r).Elem(), reflect.ValueOf(resp).Elem(), code)

@@ -38,7 +38,7 @@ type Options struct {
 	Observer Observer
 
 	// Link is the bytes per second that a broker can send, and receive, for clients and copies
-	// together. The default is WideLink(0), at least 10 Gbit/s.
+	// together. The default is at least 10 Gbit/s, and far above the traffic of clients. See WideLink.
 	Link int64
 
 	// CopyRate is the bytes per second that a broker sends, and receives, for copies that no
@@ -128,7 +128,8 @@ func Start(o Options) (*Sandbox, error) {
 	}
 	s.disableRequests()
 	if o.Link == 0 {
-		s.SetLink(s.WideLink(0))
+		const withoutCopies = 0
+		s.SetLink(s.WideLink(withoutCopies))
 	}
 	s.loadGroups()
 	s.ctx, s.stop = context.WithCancel(context.Background())
@@ -142,15 +143,15 @@ func Start(o Options) (*Sandbox, error) {
 // listen opens the ports of all brokers. If a broker is down, listen records its port number for RestartBroker, and
 // closes the port again.
 func (s *Sandbox) listen(first string) error {
-	host, text, err := net.SplitHostPort(first)
-	port, portErr := strconv.Atoi(text)
+	host, portText, err := net.SplitHostPort(first)
+	firstPort, portErr := strconv.Atoi(portText)
 	if err != nil || portErr != nil {
 		return fmt.Errorf("sandbox: %q is not host:port", first)
 	}
 	for i, b := range s.cluster.brokers {
 		b.host = cmp.Or(host, "127.0.0.1")
-		b.port = int32(port)
-		if port > 0 {
+		b.port = int32(firstPort)
+		if firstPort > 0 {
 			b.port += int32(i)
 		}
 		l, err := s.cluster.Network.listen(b)
@@ -159,7 +160,9 @@ func (s *Sandbox) listen(first string) error {
 		}
 		b.port = int32(l.Addr().(*net.TCPAddr).Port)
 		b.static["listeners"] = "PLAINTEXT://" + b.address()
-		if port == 0 && s.cluster.Network == nil {
+		systemChosePort := firstPort == 0
+		usesTCP := s.cluster.Network == nil
+		if systemChosePort && usesTCP {
 			b.reservation = reservePort(l)
 		}
 		if !b.running {

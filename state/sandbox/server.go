@@ -28,12 +28,14 @@ func (s *Sandbox) serve(b *broker, l net.Listener) {
 			if err != nil {
 				return
 			}
+			// Cutting the broker's connections cancels this context and replaces it, so read it for each connection.
 			s.mu.Lock()
 			connected := b.connected
 			s.mu.Unlock()
 			s.serving.Go(func() {
 				defer conn.Close()
-				defer context.AfterFunc(connected, func() { conn.Close() })()
+				stopWatching := context.AfterFunc(connected, func() { conn.Close() })
+				defer stopWatching()
 				s.serveConnection(b.id, conn)
 			})
 		}
@@ -112,6 +114,7 @@ func parse(raw []byte) (received, error) {
 func frame(correlation int32, resp kmsg.Response) []byte {
 	const sizeBytes, correlationBytes = 4, 4
 	out := make([]byte, sizeBytes+correlationBytes, 512)
+	// ApiVersions always has the old header, because the client does not know the broker's versions yet.
 	if resp.IsFlexible() && resp.Key() != kmsg.ApiVersions.Int16() {
 		out = append(out, 0) // The header has no tagged fields.
 	}
@@ -139,6 +142,7 @@ func (s *Sandbox) answer(broker int32, host string, raw []byte) ([]byte, bool) {
 	if fault.NoRequest {
 		return nil, false
 	}
+	// The response starts with the fault's error code in every item. Without such a code, the handler fills it in.
 	resp := answerTo(r.request, fault.Code)
 	if fault.Code == 0 {
 		c := &call{cluster: s.cluster, sandbox: s, broker: s.cluster.byID[broker], client: r.client, host: host}
@@ -160,7 +164,7 @@ func (s *Sandbox) answer(broker int32, host string, raw []byte) ([]byte, bool) {
 
 func (s *Sandbox) handle(c *call, req kmsg.Request, resp kmsg.Response) {
 	a := apiOf[req.Key()]
-	if !a.waits {
+	if !a.waits { // A handler that can block takes the lock itself.
 		_, unlock := s.lock()
 		defer unlock()
 	}

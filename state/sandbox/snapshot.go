@@ -85,7 +85,8 @@ func (c *cluster) brokerState(b *broker) state.Broker {
 	out.Config = map[string]state.ConfigValue{}
 	for _, key := range []string{state.LeaderRate, state.FollowerRate, state.LogDirRate} {
 		if set := c.brokerSettings(b, key); len(set) > 0 {
-			out.Config[key] = state.ConfigValue{Value: set[0].value, Source: sourceName[set[0].source]}
+			effective := set[0]
+			out.Config[key] = state.ConfigValue{Value: effective.value, Source: sourceName[effective.source]}
 		}
 	}
 	return out
@@ -111,7 +112,7 @@ func (c *cluster) topicState(t *topic) state.Topic {
 		c.addReplicaStates(p, &v)
 		out.Partitions = append(out.Partitions, v)
 	}
-	if t.denied {
+	if t.denied { // Clients are not authorized to read this topic's configs.
 		return out
 	}
 	out.Config = make(map[string]state.ConfigValue, len(state.TopicConfigs))
@@ -119,7 +120,7 @@ func (c *cluster) topicState(t *topic) state.Topic {
 		v, source := c.topicValue(t, k.Name, nil)
 		out.Config[k.Name] = state.ConfigValue{Value: v, Source: sourceName[source]}
 	}
-	for key, v := range c.otherKeys {
+	for key, v := range c.otherKeys { // These are the defaults of configs that state.TopicConfigs lacks.
 		out.Config[key] = state.ConfigValue{Value: v, Source: state.SourceDefault}
 	}
 	for key, v := range t.overrides {

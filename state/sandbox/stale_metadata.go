@@ -54,7 +54,8 @@ func (s *Sandbox) CutOff(id state.BrokerID, n int) error {
 		return fmt.Errorf("sandbox: unknown broker %d", id)
 	}
 	old := &outdatedMetadata{answer: kmsg.NewMetadataResponse(), left: n}
-	metadata(&call{cluster: c, sandbox: s, broker: b}, &kmsg.MetadataRequest{Version: 1}, &old.answer)
+	allTopics := &kmsg.MetadataRequest{Version: 1} // A nil list of topics asks for all of them.
+	metadata(&call{cluster: c, sandbox: s, broker: b}, allTopics, &old.answer)
 	b.outdated = old
 	return nil
 }

@@ -25,8 +25,8 @@ func (p *partition) firstUntiered() int64 {
 	if p.skipped == 0 || p.size == 0 {
 		return -1
 	}
-	share := min(1, float64(p.skipped)/float64(p.size))
-	return p.log.start + int64(share*float64(p.log.end-p.log.start))
+	skippedFraction := min(1, float64(p.skipped)/float64(p.size))
+	return p.log.start + int64(skippedFraction*float64(p.log.end-p.log.start))
 }
 
 // skipTiered counts the skipped bytes as already copied, for each replica that a move adds.
@@ -63,7 +63,8 @@ func (d *logDir) skippedBytes(p *partition) int64 {
 	return int64(float64(p.size) * float64(records) / float64(p.log.end-p.log.start))
 }
 
-// reportedFree returns the free bytes that DescribeLogDirs shows, or -1 if they are unknown.
+// reportedFree returns the free bytes that DescribeLogDirs shows, or -1 if they are unknown. Skipped bytes
+// count as free here, because they are only reserved and were never written.
 func (d *logDir) reportedFree(now time.Time) int64 {
 	free, known := d.free()
 	for p := range d.startsAt {
@@ -97,7 +98,8 @@ func (p *partition) lastUploaded() int64 {
 // local records. Kafka 4.4 behaves like this.
 func (c *cluster) waitsForLocalRecord(f *follower) bool {
 	p := f.p
-	hasLocalRecords := p.size > 0 || p.turnover > 0
+	hasProducers := p.turnover > 0
+	hasLocalRecords := p.size > 0 || hasProducers
 	hasOnlyRemoteRecords := !hasLocalRecords && p.log.start != 0 && p.topic.isTiered()
 	if !hasOnlyRemoteRecords || !slices.Contains(p.adding, f.broker) {
 		return false

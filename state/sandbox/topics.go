@@ -18,13 +18,16 @@ import (
 // This file answers the requests that create and delete topics and add partitions, with the checks
 // and error messages of Kafka's controller.
 
+// notSpecified is the protocol's value for a number of partitions or a replication factor that is left out.
+const notSpecified = -1
+
 func createTopics(c *call, req *kmsg.CreateTopicsRequest, resp *kmsg.CreateTopicsResponse) {
 	partitions := 0
 	for i := range req.Topics {
 		t := &req.Topics[i]
 		out := &resp.Topics[i]
-		out.NumPartitions = -1
-		out.ReplicationFactor = -1
+		out.NumPartitions = notSpecified
+		out.ReplicationFactor = notSpecified
 		out.Configs = nil
 		assignments, err := c.newTopic(t, &partitions)
 		if err == nil {
@@ -96,32 +99,34 @@ func (c *call) newTopic(t *kmsg.CreateTopicsRequestTopic, partitions *int) ([][]
 	return c.autoTopic(&asked)
 }
 
+// autoTopic chooses the replicas of a new topic whose request has no assignment.
 func (c *call) autoTopic(t *kmsg.CreateTopicsRequestTopic) ([][]int32, error) {
 	n := int(t.NumPartitions)
 	rf := int(t.ReplicationFactor)
 	switch {
-	case n == -1:
+	case n == notSpecified:
 		n = 1
 	case n <= 0:
 		return nil, refuse(kerr.InvalidPartitions, "Number of partitions was set to an invalid non-positive value.")
 	}
-	if rf == -1 {
+	if rf == notSpecified {
 		rf = 1
 	}
 	return c.autoAssign(&topic{}, n, rf)
 }
 
+// manualTopic checks the assignment in the request for a new topic, and returns it in the order of the partitions.
 func (c *call) manualTopic(t *kmsg.CreateTopicsRequestTopic) ([][]int32, error) {
-	if t.ReplicationFactor != -1 {
+	if t.ReplicationFactor != notSpecified {
 		return nil, refuse(kerr.InvalidRequest,
 			"A manual partition assignment was specified, but replication factor was not set to -1.")
 	}
-	if t.NumPartitions != -1 {
+	if t.NumPartitions != notSpecified {
 		return nil, refuse(kerr.InvalidRequest,
 			"A manual partition assignment was specified, but numPartitions was not set to -1.")
 	}
 	assignments := map[int32][]int32{}
-	rf := anyRF
+	rf := anyRF // The first partition sets the replication factor that the others must have.
 	for _, a := range t.ReplicaAssignment {
 		if _, twice := assignments[a.Partition]; twice {
 			return nil, refuse(kerr.InvalidReplicaAssignment,
@@ -248,6 +253,7 @@ func (c *call) assignNewPartitions(t *topic, r *kmsg.CreatePartitionsRequestTopi
 	return assignments, nil
 }
 
+// deleteTopics deletes topics by name or by id. It takes them from resp, which already lists the requested topics.
 func deleteTopics(c *call, _ *kmsg.DeleteTopicsRequest, resp *kmsg.DeleteTopicsResponse) {
 	for i := range resp.Topics {
 		out := &resp.Topics[i]
@@ -291,6 +297,7 @@ func (c *cluster) autoAssign(t *topic, count, rf int) ([][]int32, error) {
 		return nil, refuse(kerr.InvalidReplicationFactor,
 			"Unable to replicate the partition %d time(s): All brokers are currently fenced.", rf)
 	}
+	// Order the brokers so that racks alternate: the first broker of each rack, then the second of each, and so on.
 	inRack := map[string]int{}
 	indexInRack := map[*broker]int{}
 	for _, b := range c.brokers {

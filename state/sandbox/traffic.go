@@ -87,13 +87,15 @@ func (p *partition) startTurnover(from *state.Partition, now time.Time) {
 	p.log.spans = []span{{first: p.log.end - int64(records), from: now.Add(-age)}}
 }
 
-// simulatedOffsetAt is like offsetAt, for the records of simulated producers. Clients use the wall
-// clock, so it converts the times. A record has the same age on the wall clock as on the cluster's
-// clock.
+// simulatedOffsetAt returns the offset and time of the first simulated record at or after a timestamp, or -1 for both
+// if there is none.
+//
+// The timestamp and the returned time are Unix milliseconds on the wall clock, which clients use. The spans and the
+// argument now use the cluster's clock. A record has the same age on both clocks.
 func (l *log) simulatedOffsetAt(timestamp int64, now time.Time) (offset, recordTime int64) {
 	wallClock := time.Now().Round(0) // Round(0) drops the monotonic reading.
-	ahead := now.Sub(wallClock)
-	since := time.UnixMilli(timestamp).Add(ahead)
+	clusterAhead := now.Sub(wallClock)
+	since := time.UnixMilli(timestamp).Add(clusterAhead)
 	for _, s := range l.spans {
 		if s.to.IsZero() {
 			s.end, s.to = l.end, now
@@ -108,7 +110,7 @@ func (l *log) simulatedOffsetAt(timestamp int64, now time.Time) (offset, recordT
 		offset = max(l.start, s.first+olderRecords)
 		if offset < min(s.end, l.end) {
 			intoSpan := time.Duration(float64(offset-s.first) * nanosPerRecord)
-			return offset, s.from.Add(intoSpan - ahead).UnixMilli()
+			return offset, s.from.Add(intoSpan - clusterAhead).UnixMilli()
 		}
 	}
 	return -1, -1

@@ -55,6 +55,7 @@ func (c *cluster) loadValues(s *state.Snapshot) {
 		// The snapshot's own list of defaults replaces those that were derived from its brokers and topics.
 		maps.DeleteFunc(c.defaults, func(key, _ string) bool { return state.BrokerDefaults.Key(key) != nil })
 	}
+	// The entry for the defaults shares its map with c.defaults, so setValue changes both.
 	c.values = map[state.Entity]map[string]string{defaults: c.defaults}
 	for _, kind := range state.ValueKinds {
 		for _, e := range s.Entities(kind) {
@@ -89,7 +90,8 @@ func (c *cluster) valuesState() map[string]*state.ValueSet {
 	}
 	for e, values := range c.values {
 		values = maps.Clone(values)
-		maps.DeleteFunc(values, func(key, _ string) bool { return e.Kind().Key(key) == nil })
+		isUnknownKey := func(key, _ string) bool { return e.Kind().Key(key) == nil }
+		maps.DeleteFunc(values, isUnknownKey)
 		if set := sets[e.Block]; set.IsKnown() && len(values) > 0 {
 			set.Entities[e.Name] = values
 		}
@@ -117,7 +119,7 @@ func describeQuotas(c *call, req *kmsg.DescribeClientQuotasRequest, resp *kmsg.D
 	if resp.ErrorCode != 0 {
 		return
 	}
-	c = c.asShown()
+	c = c.asShown() // A lagging broker answers from an older state.
 	resp.Entries = []kmsg.DescribeClientQuotasResponseEntry{}
 	for _, e := range slices.SortedFunc(maps.Keys(c.values), state.Entity.Compare) {
 		entity := state.ParseQuotaEntity(e.Name)
@@ -143,9 +145,9 @@ func matchesQuota(filter *kmsg.DescribeClientQuotasRequest, entity state.QuotaEn
 	for _, wanted := range filter.Components {
 		name, has := entity[quotaParts[wanted.EntityType]]
 		hasWantedName := name != nil && wanted.Match != nil && *name == *wanted.Match
-		isOther := wanted.MatchType == kmsg.QuotasMatchTypeExact && !hasWantedName
-		isNotTheDefault := wanted.MatchType == kmsg.QuotasMatchTypeDefault && name != nil
-		if !has || isOther || isNotTheDefault {
+		isOtherName := wanted.MatchType == kmsg.QuotasMatchTypeExact && !hasWantedName
+		isNotTheDefault := wanted.MatchType == kmsg.QuotasMatchTypeDefault && name != nil // A default has no name.
+		if !has || isOtherName || isNotTheDefault {
 			return false
 		}
 	}

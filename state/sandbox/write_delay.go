@@ -36,19 +36,21 @@ func (c *cluster) writeDelay(p *partition) time.Duration {
 		b := c.byID[id]
 		link = max(link, b.linkDelay())
 		if !b.running {
-			follower = max(follower, c.now.Sub(b.changedAt))
+			stoppedAt := b.changedAt
+			follower = max(follower, c.now.Sub(stoppedAt))
 		}
 	}
 	for _, f := range p.followers {
 		if c.waitsFor(f) {
-			follower = max(follower, c.now.Sub(c.byID[f.broker].changedAt))
+			returnedAt := c.byID[f.broker].changedAt
+			follower = max(follower, c.now.Sub(returnedAt))
 		}
 	}
 	return link + follower
 }
 
-// waitsFor reports whether writes wait for a follower outside the ISR. They do if its broker is
-// running again, and it was in sync within maxReplicaLag (Partition.maybeIncrementLeaderHW). A
+// waitsFor reports whether writes wait for a follower outside the ISR. They do if the follower can copy
+// again, and was in sync within maxReplicaLag (Partition.maybeIncrementLeaderHW). A
 // throttle that slows such a follower therefore stops the writes.
 func (c *cluster) waitsFor(f *follower) bool {
 	return !f.caughtUp && c.now.Sub(f.inSyncAt) < maxReplicaLag && c.canCopy(f)
@@ -60,8 +62,8 @@ func (c *cluster) waitsFor(f *follower) bool {
 func (c *cluster) highWatermark(p *partition) int64 {
 	p.applyTurnover(c.now)
 	var delay time.Duration
-	alone := len(p.isr) < 2 && !slices.ContainsFunc(p.followers, c.waitsFor)
-	if p.writeRate() > 0 && !alone {
+	isLeaderAlone := len(p.isr) < 2 && !slices.ContainsFunc(p.followers, c.waitsFor)
+	if p.writeRate() > 0 && !isLeaderAlone {
 		delay = c.writeDelay(p)
 	}
 	waitingRecords := int64(p.writeRate() * delay.Seconds() / float64(p.log.bytesPerRecord()))

@@ -148,14 +148,14 @@ func (b *Broker) Read(ctx context.Context, req kmsg.Request, timeout time.Durati
 		resp, err := b.exchangeUnlessSilent(ctx, c, req, timeout)
 		b.release(c, resp, err)
 		wasClosed := errors.Is(err, ErrClosed)
-		wasCutOff := errors.Is(err, errCutOff)
+		wasCutOff := errors.Is(err, errCutOff) // The answer had begun, so this is not a refusal.
 		switch {
 		case err == nil:
 			b.setRefuses(req, false)
 			return resp, nil
 		case !wasClosed && !wasCutOff:
 			return nil, err
-		case wasClosed && b.hasRefused(req):
+		case wasClosed && b.hasRefused(req): // An earlier Read has confirmed the refusal.
 			return nil, state.ErrClosedOnRequest
 		case closes < closesToRefuse:
 			b.closeIdle() // If the broker has restarted, the idle connections are broken, too.
@@ -194,7 +194,7 @@ func needsController(req kmsg.Request) bool {
 // ApiVersions would prove nothing, since proxies and SASL listeners answer it for any client.
 func (b *Broker) confirmRefusal(ctx context.Context, refused kmsg.Request, timeout time.Duration) error {
 	other := kmsg.NewPtrMetadataRequest()
-	other.Topics = []kmsg.MetadataRequestTopic{}
+	other.Topics = []kmsg.MetadataRequestTopic{} // An empty list asks for no topics. Nil would ask for all.
 	if _, err := b.Read(ctx, other, timeout); err != nil {
 		return err
 	}
@@ -251,9 +251,11 @@ func (b *Broker) exchange(
 	if err != nil {
 		return nil, err
 	}
-	defer context.AfterFunc(b.lifetime, c.close)()
+	// The round trip takes no context. To interrupt it, the connection is closed if the Broker is closed or ctx ends.
+	stopWatchingLifetime := context.AfterFunc(b.lifetime, c.close)
+	defer stopWatchingLifetime()
 	cancelClose := context.AfterFunc(ctx, c.close)
-	// If a quota has muted the connection, wait until the mute ends. That takes maxMute at most.
+	// If a quota has muted the connection, idleSince is in the future, by maxMute at most.
 	time.Sleep(time.Until(c.idleSince))
 	c.socket.timeout = timeout
 	resp, err := c.roundTrip(req)
@@ -409,7 +411,7 @@ func (b *Broker) keep(c *conn, mute time.Duration) {
 		c.close()
 		return
 	}
-	c.idleSince = time.Now().Add(mute)
+	c.idleSince = time.Now().Add(mute) // A muted connection becomes free only when its mute ends.
 	b.idle = append(b.idle, c)
 }
 

@@ -55,8 +55,8 @@ type conn struct {
 	versions Versions
 	// correlation is the correlation id of the last request.
 	correlation int32
-	// idleSince is when the connection became free. It is in the future while a quota mutes the
-	// connection.
+	// idleSince is when the connection became free. If a quota makes the broker ignore the connection for a
+	// while, idleSince is the end of that pause, so it can be in the future.
 	idleSince time.Time
 }
 
@@ -117,6 +117,7 @@ func (c *conn) readVersions(req *kmsg.ApiVersionsRequest) error {
 		versions[key.ApiKey] = key
 	}
 	if resp.ErrorCode == kerr.UnsupportedVersion.Code && req.Version > 0 {
+		// Each attempt uses a lower version, so the recursion ends. If the broker names no version, this gives 0.
 		req.Version = min(req.Version-1, versions[req.Key()].MaxVersion)
 		return c.readVersions(req)
 	}
@@ -138,7 +139,7 @@ func (c *conn) roundTrip(req kmsg.Request) (kmsg.Response, error) {
 		return nil, err
 	}
 	body := kbin.Reader{Src: frame}
-	if body.Int32() != c.correlation {
+	if correlation := body.Int32(); correlation != c.correlation {
 		return nil, errNotKafka
 	}
 	resp := req.ResponseKind()
@@ -173,6 +174,7 @@ func readFrame(r io.Reader) ([]byte, error) {
 	if _, err := io.ReadFull(r, header[:]); err != nil {
 		return nil, err
 	}
+	// Kafka begins an answer with its size. Other protocols can be recognized by the same four bytes.
 	size := binary.BigEndian.Uint32(header[:])
 	switch {
 	case header[0] == tlsAlert && header[1] == tlsMajorVersion:

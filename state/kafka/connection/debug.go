@@ -97,6 +97,7 @@ func (s *frameScanner) scan(piece []byte, complete func(frameHeader)) {
 		}
 		piece = piece[taken:]
 		s.seen += taken
+		// frameSize is not reliable until the header is complete: it can still have bytes of the previous frame.
 		if s.seen >= max(headerSize, s.header.frameSize()) {
 			complete(s.header)
 			s.seen = 0

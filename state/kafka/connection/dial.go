@@ -40,7 +40,8 @@ func (d *Dialer) Check() error {
 }
 
 // open opens a connection, with TLS and SASL if they are configured, and reads the broker's API
-// versions within a timeout. Every connection is opened here. The error is a *state.NoAnswerError.
+// versions. The argument timeout limits only that last step, and Dialer.Timeout limits the others.
+// Every connection is opened here. The error is a *state.NoAnswerError.
 func (b *Broker) open(ctx context.Context, timeout time.Duration) (*conn, error) {
 	req := versionsRequest()
 	if known := b.Versions(); known != nil {
@@ -52,7 +53,8 @@ func (b *Broker) open(ctx context.Context, timeout time.Duration) (*conn, error)
 		req.ClusterID, req.NodeID = &b.clusterID, int32(b.ID)
 	} else {
 		// Without these ids, a later version gains nothing, and costs a round trip on older brokers.
-		req.Version = min(req.Version, 3)
+		const versionWithoutIDs = 3
+		req.Version = min(req.Version, versionWithoutIDs)
 	}
 	c, err := b.openWith(ctx, req, timeout)
 	// Some hosted services close the connection if the version of ApiVersions is too new for them.
@@ -73,7 +75,8 @@ func (b *Broker) openWith(
 		return nil, b.noAnswer(b.dialer.explainConnect(err))
 	}
 	c := &conn{socket: &socket{Conn: tcp, timeout: b.dialer.Timeout}}
-	defer context.AfterFunc(ctx, c.close)()
+	stopWatching := context.AfterFunc(ctx, c.close)
+	defer stopWatching()
 	defer func() {
 		if err != nil {
 			c.close()

@@ -18,7 +18,8 @@ import (
 )
 
 // This file turns network errors into messages that say what to change. Each explain function
-// covers one step of a connection, and returns a state.Cause and an error for the user.
+// covers one step of a connection, and returns a state.Cause and an error for the user. In these errors,
+// "it" is the broker.
 
 // DeniedError says that a broker refuses the client's credentials.
 type DeniedError struct{ why string }
@@ -80,7 +81,7 @@ func (d *Dialer) explainSASL(ctx context.Context, err error) (state.Cause, error
 	switch {
 	case errors.As(err, &denied):
 		err = denied
-	case errors.As(err, &noLogin):
+	case errors.As(err, &noLogin): // Getting a token or a ticket failed, which is not the broker's fault.
 		err = noLogin
 	case d.TLS == nil && gotNoValidAnswer:
 		err = errors.New("this listener probably needs TLS: add a tls block")
@@ -107,16 +108,15 @@ func (d *Dialer) explainSASL(ctx context.Context, err error) (state.Cause, error
 
 // explainFirstExchange returns why the first exchange on a new connection failed.
 func (d *Dialer) explainFirstExchange(ctx context.Context, err error, timeout time.Duration) (state.Cause, error) {
-	// With TLS 1.3, a client learns only after the handshake that the broker needs a client
-	// certificate.
 	op, isOp := errors.AsType[*net.OpError](err)
-	isTLSAlert := isOp && op.Op == "remote error"
+	isTLSAlert := isOp && op.Op == "remote error" // This is how crypto/tls marks an alert from the peer.
 	switch {
 	case ctx.Err() != nil:
 		return state.CauseTimeout, errNoAnswerInTime
 	case isTimeout(err):
 		return state.CauseSilent, fmt.Errorf("it accepts the connection, but does not answer within %s", timeout)
 	case isTLSAlert && d.TLS != nil && len(d.TLS.Certificates) == 0:
+		// With TLS 1.3, a client learns only after the handshake that the broker needs a client certificate.
 		return state.CauseHandshake, errNoCertificate
 	case errors.Is(err, kerr.RebootstrapRequired):
 		return state.CauseMisrouted, errors.New("this address leads to another broker")

@@ -45,7 +45,7 @@ func (*Kerberos) Name() string { return GSSAPI }
 // Start gets a ticket for the broker, and returns the message that presents it. It fails if the KDC refuses
 // the login, or does not answer.
 func (k *Kerberos) Start(ctx context.Context) (sasl.StateMachine, []byte, error) {
-	// gokrb5 takes no context, and waits up to 10 seconds for each KDC.
+	// gokrb5 takes no context, and waits up to 10 seconds for each KDC. The goroutine lets Start return sooner.
 	session := &kerberosSession{}
 	done := make(chan error, 1)
 	go func() { done <- k.start(ctx, session) }()
@@ -70,8 +70,10 @@ func (k *Kerberos) start(ctx context.Context, s *kerberosSession) error {
 	if err := ctx.Err(); err != nil {
 		return err
 	}
-	if k.client != nil && k.requestTicket(ctx, s) == nil {
-		return nil
+	if k.client != nil {
+		if err := k.requestTicket(ctx, s); err == nil {
+			return nil
+		}
 	}
 	loginJustFailed := k.loginErr != nil && !time.Now().After(k.retryAt)
 	if !loginJustFailed {
@@ -92,7 +94,8 @@ func (k *Kerberos) logIn() (err error) {
 		return err
 	}
 	if err := fresh.Login(); err != nil {
-		return k.explain(err, "krbtgt/"+fresh.Credentials.Realm())
+		ticketGrantingService := "krbtgt/" + fresh.Credentials.Realm()
+		return k.explain(err, ticketGrantingService)
 	}
 	if k.client != nil {
 		k.client.Destroy()

@@ -85,7 +85,7 @@ func (s *SASL) mechanism() (sasl.Mechanism, error) {
 		return nil, errors.New("SASL GSSAPI needs a keytab or a ticket cache")
 	case s.Mechanism == GSSAPI:
 		return s.Kerberos, nil
-	case s.Username == "":
+	case s.Username == "": // PLAIN and SCRAM remain, and both need a username.
 		return nil, fmt.Errorf("SASL %s needs a username", s.Mechanism)
 	}
 	switch s.Mechanism {
@@ -132,7 +132,9 @@ func (b bearer) Start(ctx context.Context) (sasl.StateMachine, []byte, error) {
 	for _, name := range slices.Sorted(maps.Keys(b.extensions)) {
 		fields = append(fields, name+"="+b.extensions[name])
 	}
-	return bearerSession{token}, []byte(strings.Join(fields, "\x01") + "\x01\x01"), nil
+	const fieldEnd, messageEnd = "\x01", "\x01"
+	message := strings.Join(fields, fieldEnd) + fieldEnd + messageEnd
+	return bearerSession{token}, []byte(message), nil
 }
 
 // loginError says that getting a token or a ticket failed. It keeps that failure from being blamed
@@ -147,7 +149,7 @@ func (e *loginError) Error() string { return "getting " + e.credential + ": " + 
 type bearerSession struct{ token string }
 
 // Next reads the broker's answer, which is empty if it accepts the token.
-func (s bearerSession) Next(_ context.Context, challenge []byte) (bool, []byte, error) {
+func (s bearerSession) Next(_ context.Context, challenge []byte) (done bool, response []byte, err error) {
 	if len(challenge) == 0 {
 		return true, nil, nil
 	}
@@ -171,7 +173,8 @@ func TokenSubject(token string) string { return claimsOf(token).Subject }
 
 func claimsOf(token string) (c claims) {
 	if parts := strings.Split(token, "."); len(parts) == 3 {
-		text, _ := base64.RawURLEncoding.DecodeString(parts[1])
+		payload := parts[1] // A JSON Web Token is HEADER.PAYLOAD.SIGNATURE.
+		text, _ := base64.RawURLEncoding.DecodeString(payload)
 		_ = json.Unmarshal(text, &c) // A token that only looks like a JSON Web Token has no claims.
 	}
 	return c

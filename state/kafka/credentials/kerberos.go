@@ -76,7 +76,7 @@ func (k Kerberos) clientFromKeytab(conf *krb5Conf) (*client.Client, error) {
 			"Check it with `klist -k`. If it is stored as base64, decode it first")
 	}
 	var name, realm string
-	var version uint32
+	var highestVersion uint32
 	for _, entry := range keys.Entries {
 		entryName := strings.Join(entry.Principal.Components, "/")
 		if !k.matches(entryName, entry.Principal.Realm) {
@@ -88,14 +88,15 @@ func (k Kerberos) clientFromKeytab(conf *krb5Conf) (*client.Client, error) {
 			return nil, invalid(setting, "has keys of several principals. Set principal to one of them, as NAME@REALM")
 		}
 		name, realm = entryName, entry.Principal.Realm
-		version = max(version, entry.KVNO)
+		highestVersion = max(highestVersion, entry.KVNO)
 	}
 	// Like kinit, use only the highest key version. gokrb5 would choose by timestamps, which can be equal.
 	var keyTypes []int32
 	all := keys.Entries
 	keys.Entries = nil
 	for _, entry := range all {
-		if entry.KVNO == version && k.matches(strings.Join(entry.Principal.Components, "/"), entry.Principal.Realm) {
+		entryName := strings.Join(entry.Principal.Components, "/")
+		if entry.KVNO == highestVersion && k.matches(entryName, entry.Principal.Realm) {
 			keys.Entries = append(keys.Entries, entry)
 			keyTypes = append(keyTypes, entry.Key.KeyType)
 		}
@@ -114,7 +115,7 @@ func (k Kerberos) clientFromKeytab(conf *krb5Conf) (*client.Client, error) {
 }
 
 // decodes reports whether a parser of gokrb5 accepts a file. These parsers can panic, and their
-// errors can quote keys.
+// errors can quote secret keys. So decodes drops both the panic and the error.
 func decodes(unmarshal func([]byte) error, content []byte) (ok bool) {
 	defer func() { _ = recover() }()
 	return unmarshal(slices.Clip(content)) == nil
@@ -122,8 +123,8 @@ func decodes(unmarshal func([]byte) error, content []byte) (ok bool) {
 
 const kerberosService = "sasl.kerberos.service.name"
 
-// supportedKerberos lists the options of Java's Krb5LoginModule, in the same format as supportedTLS. The options in the
-// second group only tune Java's client, and are ignored.
+// supportedKerberos lists the options of Java's Krb5LoginModule, with their allowed values, or nil for any value.
+// The options in the second group only tune Java's client, and are ignored.
 var supportedKerberos = map[string][]string{
 	"useKeyTab":      {"true", "false"},
 	"useTicketCache": {"true", "false"},

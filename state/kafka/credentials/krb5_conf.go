@@ -55,7 +55,8 @@ func readKrb5Conf() (*krb5Conf, error) {
 		return err == nil
 	}
 	switch {
-	case slices.ContainsFunc(paths, exists): // Like kinit, skip missing files. If all are missing, that is an error.
+	case slices.ContainsFunc(paths, exists):
+		// Like kinit, skip missing files. If all are missing, they stay in paths, so that c.read reports an error.
 		paths = lists.Filter(paths, exists)
 	case len(paths) == 0 && exists("/etc/krb5.conf"):
 		paths = []string{"/etc/krb5.conf"}
@@ -83,7 +84,8 @@ func (c *krb5Conf) read(path string, depth int) error {
 	if err != nil {
 		return err
 	}
-	// scope says where the current line is. Inside "EXAMPLE.COM = {" below [realms], it is [realms EXAMPLE.COM].
+	// scope says where the current line is. Inside "EXAMPLE.COM = {" below [realms], it is
+	// {"realms", "EXAMPLE.COM"}.
 	var scope []string
 	for i, line := range strings.Split(strings.TrimPrefix(string(content), "\ufeff"), "\n") {
 		line = strings.TrimSpace(comment.ReplaceAllString(line, ""))
@@ -107,7 +109,7 @@ func (c *krb5Conf) read(path string, depth int) error {
 		case value == "{" || value == "":
 			scope = append(scope, name)
 		default:
-			c.set(scope, name, strings.Trim(value, `"*`))
+			c.set(scope, name, strings.Trim(value, `"*`)) // A trailing * marks a value as final.
 		}
 	}
 	return nil
@@ -149,7 +151,8 @@ func (c *krb5Conf) set(scope []string, name, value string) {
 
 func (c *krb5Conf) addKDC(realm, address string) {
 	if _, _, err := net.SplitHostPort(address); err != nil {
-		address += ":88"
+		const defaultPort = "88"
+		address += ":" + defaultPort
 	}
 	if i := slices.IndexFunc(c.Realms, func(r config.Realm) bool { return r.Realm == realm }); i >= 0 {
 		c.Realms[i].KDC = append(c.Realms[i].KDC, address)

@@ -57,6 +57,7 @@ func TokenFile(setting, path string) TokenSource {
 func (p *settings) tokenSource(login *settings) (TokenSource, error) {
 	endpoint, err := url.Parse(p.values[oauthEndpoint])
 	if err == nil && endpoint.Scheme == "file" {
+		// A relative URL such as "file:token" has its path in Opaque.
 		return TokenFile(oauthEndpoint, cmp.Or(endpoint.Path, endpoint.Opaque)), nil
 	}
 	if err != nil || !isHTTP(endpoint) {
@@ -123,7 +124,7 @@ func (c *oauthClient) token(ctx context.Context) (string, error) {
 		return last.AccessToken, nil
 	}
 	client := &http.Client{
-		Transport: c,
+		Transport: c, // See RoundTrip.
 		// Redirects are not followed, because the secret must go only to the configured URL.
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 	}
@@ -165,7 +166,8 @@ func (c *oauthClient) request(ctx context.Context) (clientcredentials.Config, er
 // RoundTrip sends the client id and secret as Kafka's Java client does. The oauth2 library always
 // URL-encodes them, but Kafka does so only if sasl.oauthbearer.header.urlencode is true.
 func (c *oauthClient) RoundTrip(r *http.Request) (*http.Response, error) {
-	if !c.urlEncode && c.assertion == nil {
+	usesSecret := c.assertion == nil
+	if usesSecret && !c.urlEncode {
 		r = r.Clone(r.Context())
 		r.SetBasicAuth(c.config.ClientID, c.config.ClientSecret)
 	}

@@ -48,10 +48,12 @@ func parseProperties(setting, path string, encoding properties.Encoding) (map[st
 	}
 	// The library's expansion is off, since a password can contain ${…}.
 	loader := properties.Loader{Encoding: encoding, DisableExpansion: true}
-	content = bytes.TrimPrefix(content, []byte("\ufeff"))
+	const byteOrderMark = "\ufeff"
+	content = bytes.TrimPrefix(content, []byte(byteOrderMark))
 	content = bytes.ReplaceAll(content, []byte("\r\n"), []byte("\n"))
 	parsed, err := loader.LoadBytes(append(content, '\n'))
-	if err != nil || bytes.Contains(content, []byte{0}) {
+	isBinary := bytes.Contains(content, []byte{0})
+	if err != nil || isBinary {
 		return nil, invalid(setting, `is not a valid properties file. Write lines as NAME=VALUE, and a backslash as \\`)
 	}
 	values := parsed.Map()
@@ -89,7 +91,8 @@ func (p *settings) isIgnored(name string) bool {
 	case strings.HasPrefix(name, "sasl."):
 		return !p.usesSASL()
 	}
-	return name != "bootstrap.servers" && !strings.HasPrefix(name, "security.")
+	affectsConnections := name == "bootstrap.servers" || strings.HasPrefix(name, "security.")
+	return !affectsConnections
 }
 
 func (p *settings) protocol() string { return strings.ToUpper(p.values["security.protocol"]) }
@@ -231,6 +234,7 @@ func (p *settings) store(name, textName string) (Input, error) {
 }
 
 func (p *settings) tls() (*tls.Config, error) {
+	// As in Kafka's client, an empty value turns off the check of host names. A missing property leaves it on.
 	identification, stated := p.values["ssl.endpoint.identification.algorithm"]
 	t := TLS{
 		Certificate: p.text("ssl.keystore.certificate.chain"),

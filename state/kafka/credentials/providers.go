@@ -48,7 +48,7 @@ func (p *settings) expand(name string) (failure error) {
 
 // lookUp returns the value of one reference in a property.
 func (p *settings) lookUp(property, provider, path, key string) (string, error) {
-	file := "The file that " + property + " refers to"
+	fileInErrors := "The file that " + property + " refers to"
 	switch cmp.Or(p.values["config.providers."+provider+".class"], builtInProviders[provider]) {
 	case envProvider:
 		if value := os.Getenv(key); value != "" {
@@ -56,16 +56,17 @@ func (p *settings) lookUp(property, provider, path, key string) (string, error) 
 		}
 		return "", invalid(property, "needs the environment variable %q, which is empty or not set. Set it", key)
 	case fileProvider:
+		// In ${file:/a/b}, the only part is parsed as the key. The user meant a path, and left out the key.
 		if path == "" {
 			return "", invalid(property, "has a reference without a key. Write it as ${%s:PATH:KEY}", provider)
 		}
-		values, err := parseProperties(file, path, properties.UTF8)
+		values, err := parseProperties(fileInErrors, path, properties.UTF8)
 		if err == nil && values[key] == "" {
-			err = invalid(file, "has no value for %q. Add it", key)
+			err = invalid(fileInErrors, "has no value for %q. Add it", key)
 		}
 		return values[key], err
 	case directoryProvider:
-		content, err := readFile(file, filepath.Join(path, key))
+		content, err := readFile(fileInErrors, filepath.Join(path, key))
 		return strings.TrimRight(string(content), "\r\n"), err
 	}
 	return "", invalid(property, "uses %q of config.providers, which ballast does not support. "+

@@ -19,8 +19,8 @@ const (
 	mskOAuthHandler = "software.amazon.msk.auth.iam.IAMOAuthBearerLoginCallbackHandler"
 )
 
-// supportedSASL lists the SASL properties that ballast supports, in the same format as supportedTLS. If a property
-// names a Java class, it lists the classes whose behaviour ballast implements.
+// supportedSASL lists the SASL properties that ballast supports. Each maps to its supported values, or to nil if any
+// value is supported. The Java classes are those whose behaviour ballast implements.
 var supportedSASL = map[string][]string{
 	"sasl.mechanism": {
 		connection.Plain, connection.ScramSHA256, connection.ScramSHA512,
@@ -82,6 +82,7 @@ func (p *settings) sasl() (*connection.SASL, error) {
 			"Set both", jaasConfig)
 	}
 	if s.Mechanism == connection.OAuthBearer && p.values[loginHandler] == mskOAuthHandler {
+		// Amazon's handler logs in with an IAM identity, which MSK also accepts through its own mechanism.
 		s.Mechanism = connection.AWSMSKIAM
 	}
 	login, err := p.loginOptions(s.Mechanism)
@@ -142,7 +143,8 @@ func (p *settings) loginOptions(mechanism string) (*settings, error) {
 	}
 	login := &settings{values: map[string]string{}, dir: p.dir}
 	for _, option := range jaasOption.FindAllStringSubmatch(options, -1) {
-		login.values[option[1]] = unquote(option[2])
+		name, value := option[1], option[2]
+		login.values[name] = unquote(value)
 	}
 	isExtension := func(name string) bool {
 		return mechanism == connection.OAuthBearer && strings.HasPrefix(name, p.extensionPrefix())
@@ -153,7 +155,7 @@ func (p *settings) loginOptions(mechanism string) (*settings, error) {
 	return login, nil
 }
 
-// supportedOptions returns the login options that ballast supports for a mechanism, in the same format as supportedTLS.
+// supportedOptions returns the login options that ballast supports for a mechanism, in the format of supportedSASL.
 func (p *settings) supportedOptions(mechanism string) map[string][]string {
 	switch mechanism {
 	case connection.GSSAPI:

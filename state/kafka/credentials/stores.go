@@ -29,7 +29,7 @@ var errDamaged = errors.New("is damaged, or in a format that ballast cannot read
 // decryptionError returns the error for a password that is missing or wrong.
 func (p Password) decryptionError() error {
 	switch {
-	case p.Setting == "":
+	case p.Setting == "": // No setting exists in which the user could give the password.
 		return errors.New("is a store with a password. Use PEM, or name the store in a properties_file")
 	case p.Text == "":
 		return errors.New("is encrypted. Set " + p.Setting)
@@ -55,6 +55,7 @@ func (in Input) open() (s store, err error) {
 	case bytes.HasPrefix(content, []byte(jksMagic)):
 		return decodeJKS(content, in.Password)
 	case bytes.HasPrefix(content, []byte(derSequence)) && !pemBlock.Match(content):
+		// derSequence is also the character "0", which can begin the text before a PEM block.
 		return decodePKCS12(content, in.Password)
 	}
 	return decodePEM(content)
@@ -130,6 +131,7 @@ func decodeJKS(content []byte, password Password) (store, error) {
 		if chain, err := jks.GetPrivateKeyEntryCertificateChain(alias); err == nil {
 			encoded = append(encoded, chain...)
 			s.keys = append(s.keys, func(keyPassword Password) (crypto.PrivateKey, error) {
+				// A key without a password of its own uses the store's password.
 				entry, err := jks.GetPrivateKeyEntry(alias, []byte(cmp.Or(keyPassword.Text, password.Text)))
 				if err != nil {
 					return nil, keyPassword.decryptionError()

@@ -22,7 +22,9 @@ func (p *settings) usesStrimzi() bool {
 	return strings.EqualFold(p.values[loginHandler], strimziHandler)
 }
 
-// supportedStrimzi returns the options of Strimzi's handler that ballast supports, in the same format as supportedTLS.
+// supportedStrimzi returns the options of Strimzi's handler that ballast supports. Each maps to its supported values,
+// or to nil if any value is supported.
+//
 // The options for timeouts, retries and username.claim are accepted and ignored, since they only tune Strimzi's own
 // client.
 func supportedStrimzi() map[string][]string {

@@ -29,8 +29,9 @@ func (k Kerberos) readCache(conf *krb5Conf) (content []byte, setting string, err
 		name = strings.NewReplacer("%{uid}", uid, "%{euid}", uid, "%{USERID}", uid, "%{TEMP}", os.TempDir()).Replace(name)
 	}
 	const advice = "Run `export KRB5CCNAME=FILE:$HOME/.krb5cc; kinit`, or use a keytab"
-	if other := nonFileCache.FindStringSubmatch(name); other != nil {
-		return nil, setting, invalid(setting, "has the type %s, but ballast reads only files. %s", other[1], advice)
+	if match := nonFileCache.FindStringSubmatch(name); match != nil {
+		cacheType := match[1]
+		return nil, setting, invalid(setting, "has the type %s, but ballast reads only files. %s", cacheType, advice)
 	}
 	path := strings.TrimPrefix(name, "FILE:")
 	if _, err := os.Stat(path); os.IsNotExist(err) && !k.Cache.isSet() {
@@ -82,7 +83,7 @@ func isCompleteCache(content []byte) bool {
 	keyTypeBytes := 2
 	switch version {
 	case version3:
-		keyTypeBytes = 4
+		keyTypeBytes = 4 // This version stores the key type twice.
 	case version4:
 		var header cryptobyte.String
 		if !r.ReadUint16LengthPrefixed(&header) {
@@ -107,7 +108,7 @@ type cacheReader struct{ cryptobyte.String }
 
 // skipCredential skips one entry of the cache, part by part.
 func (r *cacheReader) skipCredential(keyTypeBytes int) bool {
-	const timesAndFlagsBytes = 21
+	const timesAndFlagsBytes = 4*4 + 1 + 4 // four timestamps, is_skey and the ticket flags
 	hasClient := r.skipPrincipal()
 	hasServer := r.skipPrincipal()
 	return hasClient && hasServer &&

@@ -96,10 +96,11 @@ func (t TLS) Config() (*tls.Config, error) {
 // verifyChain checks that a server's certificates, the leaf first, lead to an authority.
 func verifyChain(chain []*x509.Certificate, authorities *x509.CertPool) error {
 	intermediates := x509.NewCertPool()
-	for _, certificate := range chain[1:] {
+	leaf, issuers := chain[0], chain[1:]
+	for _, certificate := range issuers {
 		intermediates.AddCert(certificate)
 	}
-	_, err := chain[0].Verify(x509.VerifyOptions{Roots: authorities, Intermediates: intermediates})
+	_, err := leaf.Verify(x509.VerifyOptions{Roots: authorities, Intermediates: intermediates})
 	return err
 }
 
@@ -144,10 +145,12 @@ func certifies(c *x509.Certificate, key crypto.PrivateKey) bool {
 func chainOf(leaf *x509.Certificate, all []*x509.Certificate) [][]byte {
 	var chain [][]byte
 	unused := slices.Clone(all)
-	for last := leaf; ; {
+	last := leaf
+	for {
 		chain = append(chain, last.Raw)
-		unused = slices.DeleteFunc(unused, last.Equal)
-		i := slices.IndexFunc(unused, func(c *x509.Certificate) bool { return bytes.Equal(c.RawSubject, last.RawIssuer) })
+		unused = slices.DeleteFunc(unused, last.Equal) // Otherwise a self-signed certificate would repeat forever.
+		isIssuer := func(c *x509.Certificate) bool { return bytes.Equal(c.RawSubject, last.RawIssuer) }
+		i := slices.IndexFunc(unused, isIssuer)
 		if i < 0 {
 			return chain
 		}
