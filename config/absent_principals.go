@@ -83,7 +83,7 @@ func (l *loader) ignoreAbsentPrincipals(d *Desired) {
 				warn(absent, "access", p.Source)
 			}
 			p.ACLs = denials
-			p.InRules = len(denials) // Every DENY comes from a deny block, and none from an attribute.
+			p.InRules = len(denials) // InRules counts the ACLs from allow and deny blocks. Only those can deny.
 		}
 	}
 	for _, b := range d.Values {

@@ -36,8 +36,11 @@ func (g Grantee) Address() string {
 // GranteeOf returns the Grantee that an ACL belongs to. DENY rules and the ACLs of absent
 // principals belong to no team.
 func (d *Desired) GranteeOf(acl state.ACL) Grantee {
+	if acl.Deny {
+		return Grantee{Principal: acl.Principal}
+	}
 	for i := range d.Teams {
-		if !acl.Deny && d.Teams[i].owns(acl.Resource) && d.AbsentPrincipal(acl.Principal) == nil {
+		if d.Teams[i].owns(acl.Resource) && d.AbsentPrincipal(acl.Principal) == nil {
 			return Grantee{Principal: acl.Principal, Team: d.Teams[i].Name}
 		}
 	}
@@ -49,7 +52,7 @@ type Access struct {
 	Grantee
 	// Declared has the ACLs that all blocks together declare for the grantee, sorted.
 	Declared []state.ACL
-	// Live has the grantee's ACLs in the cluster, sorted. It leaves out those that CanDeclare rejects.
+	// Live has the grantee's ACLs in the cluster, sorted. It leaves out those that no block could express.
 	Live []state.ACL
 	// Block is the principal's first block in the team's folder, or else its first block in the top folder.
 	Block *Principal
@@ -73,7 +76,7 @@ func (d *Desired) Access(live []state.ACL) []*Access {
 	}
 	for i := range d.Principals {
 		p := &d.Principals[i]
-		g := Grantee{Principal: p.Name, Team: p.Folder}
+		g := Grantee{Principal: p.Name, Team: p.Folder} // Folder is a team's name, or "" for the top folder.
 		if all[g] == nil {
 			all[g] = &Access{Grantee: g, Block: p}
 		}
@@ -102,7 +105,7 @@ func (d *Desired) Access(live []state.ACL) []*Access {
 	}
 	for g, a := range all {
 		if a.IsAbsent {
-			a.Broken = false
+			a.Broken = false // Errors in other blocks must not keep the principal's access alive.
 			isUndeclaredDenial := func(acl state.ACL) bool { return acl.Deny && !slices.Contains(a.Declared, acl) }
 			a.Live = slices.DeleteFunc(a.Live, isUndeclaredDenial)
 		} else {

@@ -47,6 +47,7 @@ func SpellResource(r state.Resource) (string, PatternType) {
 	if parsed, err := parseResource(text, byLastCharacter); err == nil && parsed == r {
 		return text, byLastCharacter
 	}
+	// Without a pattern_type, the text would not mean this resource. For example, the name itself has a *.
 	if r.Prefixed {
 		return string(r.Kind) + ":" + r.Name, prefixedPattern
 	}
@@ -68,6 +69,7 @@ func parseResource(text string, pattern PatternType) (state.Resource, error) {
 		return state.Resource{}, fmt.Errorf("%s is not a kind of resource; %w", phrase.Quote(kindText), err)
 	}
 	r := state.Resource{Kind: kind, Name: name, Prefixed: pattern == prefixedPattern}
+	// In Kafka, a * alone is a literal name that matches everything. It is not an empty prefix.
 	if pattern != byLastCharacter || name == state.Wildcard {
 		return r, nil
 	}
@@ -169,6 +171,7 @@ func readRuleAttributes(b *block) aclRule {
 	}))
 	read(b, "hosts", &r.hosts, asEach(func(host string) (string, error) { return host, nil }))
 	for _, name := range []string{"resources", "operations"} {
+		// An attribute that is written as null has an expression, but does not count as set.
 		if e := b.expression(name); e != nil && !b.isSet(name) {
 			b.fail("invalid_value", "Invalid value for "+name, "It is null. Use a list, or remove the block.", e.Range())
 		}

@@ -69,6 +69,7 @@ func (l *loader) readBrokers() []Broker {
 		first[in.name] = in
 		broker := Broker{ID: state.BrokerID(id), Weight: 1, Source: sourceOf(b.at)}
 		read(b, "drain", &broker.Drain, asBool)
+		// An explicit leaders = true or drain = false does more than the default: it undoes a demotion or a cordon.
 		leaders := true
 		read(b, "leaders", &leaders, asBool)
 		broker.NoLeaders = !leaders
@@ -98,7 +99,7 @@ func (l *loader) readClasses() []BrokerClass {
 		}
 		read(b, "brokers", &c.Brokers, asBrokers)
 		read(b, "racks", &c.Racks, asNames)
-		if b.isSet("brokers") == b.isSet("racks") {
+		if setsExactlyOne := b.isSet("brokers") != b.isSet("racks"); !setsExactlyOne {
 			b.fail("invalid_broker_class", "Invalid broker_class "+phrase.Quote(c.Name),
 				"Set either brokers or racks.", syntax.DefRange)
 		}
@@ -195,7 +196,8 @@ func asWriteDelay(v cty.Value) (Seconds, error) {
 		return 0, nil
 	}
 	delay, err := asSeconds(v)
-	if err != nil || delay < 0.01 || delay > 10 {
+	const minSeconds, maxSeconds = 0.01, 10
+	if err != nil || delay < minSeconds || delay > maxSeconds {
 		return 0, errors.New(`use a duration from "10ms" to "10s", or "none"`)
 	}
 	return delay, nil

@@ -36,11 +36,13 @@ type teamFolder struct {
 // cachedFolder is like evaluateFolder, but reuses the last result if neither the team's folder nor the top folder
 // has changed.
 func (l *loader) cachedFolder(d *Desired, team *Team, hidden map[string]bool) *teamFolder {
-	cache, id := l.options.Cache, l.options.FolderIDs[team.Name]
-	if cache == nil || id == "" || l.options.Only.Topic != nil {
+	cache, treeID := l.options.Cache, l.options.FolderIDs[team.Name]
+	readsOnlySomeTopics := l.options.Only.Topic != nil
+	if cache == nil || treeID == "" || readsOnlySomeTopics {
 		return l.evaluateFolder(d, team, hidden)
 	}
-	inputs := fmt.Sprintf("%s %x %q %q %t", id, l.inputHash.Sum(nil), l.clusterName(), l.ownPrincipal, l.HasGeneralError)
+	topFolderHash := l.inputHash.Sum(nil)
+	inputs := fmt.Sprintf("%s %x %q %q %t", treeID, topFolderHash, l.clusterName(), l.ownPrincipal, l.HasGeneralError)
 	if cache.folders == nil {
 		cache.folders = map[string]*teamFolder{}
 	}
@@ -54,7 +56,8 @@ func (l *loader) cachedFolder(d *Desired, team *Team, hidden map[string]bool) *t
 // noteInput records in l.inputHash that the top folder depends on a file. The file can be in a team's folder,
 // because the top folder can read it with file().
 func (l *loader) noteInput(name string, src []byte) {
-	if l.options.Cache != nil && l.team == nil {
+	isLoadingTopFolder := l.team == nil
+	if l.options.Cache != nil && isLoadingTopFolder {
 		fmt.Fprintf(l.inputHash, "%q %x", name, sha256.Sum256(src))
 	}
 }

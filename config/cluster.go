@@ -30,8 +30,9 @@ func (l *loader) readCluster() Cluster {
 	restoreBudget := l.budget.SetAside()
 	defer restoreBudget()
 	l.readSensitiveVariables()
-	shown, private := l.clusterScopes()
-	b := l.open(cmp.Or(l.cluster, &hcl.Block{Type: "cluster", Body: &hclsyntax.Body{}}), l.ctx)
+	shownScope, credentialScope := l.clusterScopes()
+	emptyBlock := &hcl.Block{Type: "cluster", Body: &hclsyntax.Body{}}
+	b := l.open(cmp.Or(l.cluster, emptyBlock), l.ctx)
 	c := Cluster{Name: l.clusterName(), Source: sourceOf(b.at)}
 	placeReplicas := true
 	// Reviews of pull requests need place_replicas too, and cannot read the environment. So it is
@@ -44,13 +45,13 @@ func (l *loader) readCluster() Cluster {
 
 	// Read the attributes that can hold credentials first, to learn which environment variables are secret.
 	// bootstrap and cluster_id appear in messages, so they must not use those variables.
-	b.scope = private
+	b.scope = credentialScope
 	sasl := b.innerBlock("sasl")
 	c.SASL = l.readSASL(sasl)
 	l.ownPrincipal = l.principalOf(sasl)
 	c.TLS = l.readTLS(b.innerBlock("tls"))
 	read(b, "properties_file", &c.PropertiesFile, l.asPath)
-	b.scope = shown
+	b.scope = shownScope
 	read(b, "bootstrap", &c.Bootstrap, asAddresses)
 	read(b, "cluster_id", &c.ClusterID, asText)
 	if b.isSet("properties_file") && (c.TLS != nil || c.SASL != nil) {
@@ -62,7 +63,7 @@ func (l *loader) readCluster() Cluster {
 		l.add(diag.WarningAt("secret_in_clear", "Credentials are sent without encryption",
 			fmt.Sprintf("SASL mechanism %s sends them in plain text. Add a tls block.", c.SASL.Mechanism), sasl.at))
 	}
-	hasDuplicateLabel := len(l.blocks["cluster"]) > len(l.clusters)
+	hasDuplicateLabel := len(l.blocks["cluster"]) > len(l.clusters) // l.clusters has each label only once.
 	c.Broken = *b.failed || hasDuplicateLabel
 	return c
 }
@@ -167,7 +168,7 @@ func (l *loader) readSASL(b *block) *SASL {
 func checkSASLAttributes(b *block, mechanism string) {
 	uses := saslAttributes[mechanism]
 	if b.isSet("token_file") && mechanism == SASLOAuthBearer {
-		uses = []string{"token_file"}
+		uses = []string{"token_file"} // The file replaces the attribute token.
 	}
 	areOptional := mechanism == SASLKerberos || mechanism == SASLMSKIAM
 	ofAllMechanisms := []string{"username", "password", "token", "token_file", "region"}

@@ -41,6 +41,7 @@ func (l *loader) chooseCluster() bool {
 	l.identities = l.readIdentities(blocks)
 	name := l.options.Cluster
 	if later := l.options.EarlierThan; later != nil {
+		// These files are an earlier version of the configuration, in which the cluster can have another label.
 		earlier, exists := later.Identities.Match(later.Identity(), l.identities)
 		if !exists {
 			return false
@@ -104,7 +105,8 @@ func (l *loader) dropOtherClusters() {
 	for _, kind := range slices.Sorted(maps.Keys(l.blocks)) {
 		var kept []*hcl.Block
 		for _, syntax := range l.blocks[kind] {
-			isDecidedAsWhole := schema.HasName(syntax.Type, "clusters") && !hasClustersPerElement(syntax)
+			supportsClusters := schema.HasName(syntax.Type, "clusters")
+			isDecidedAsWhole := supportsClusters && !hasClustersPerElement(syntax)
 			if !isDecidedAsWhole || l.existsInCluster(syntax, l.ctx) {
 				kept = append(kept, syntax)
 			}
@@ -123,8 +125,8 @@ func hasClustersPerElement(syntax *hcl.Block) bool {
 
 // existsInCluster reports whether the clusters attribute of a block includes the chosen cluster.
 //
-// If the attribute has an error, nobody can know what the folder declares. The error therefore has no address.
-// In the top folder it stops all plans, and in a team's folder it stops the plans of that team.
+// If the attribute has an error, nobody can know what the folder declares. So the error is not limited to one topic
+// or principal. In the top folder it stops all plans, and in a team's folder it stops the plans of that team.
 func (l *loader) existsInCluster(syntax *hcl.Block, ctx *hcl.EvalContext) bool {
 	b := l.openUnchecked(syntax, ctx)
 	var names []string

@@ -45,12 +45,15 @@ func (c Consent) Allows(name string, value *string) bool {
 
 // Covers reports whether c allows every loss that the other consent allows.
 func (c Consent) Covers(other Consent) bool {
+	if other.Any && !c.Any {
+		return false
+	}
 	for name, value := range other.Values {
 		if !c.Allows(name, value) {
 			return false
 		}
 	}
-	return c.Any || !other.Any
+	return true
 }
 
 // String returns the consent as an HCL value: true, false, or a map such as { "retention.ms" = "3d" }.
@@ -93,10 +96,10 @@ func topicConfigName(name string) string {
 func asConsent(nameOf func(state.TopicConfig) string) func(cty.Value) (Consent, error) {
 	names := lists.Filter(lists.Map(state.TopicConfigs, nameOf), func(name string) bool { return name != "" })
 	retention, _ := topicconfig.KnownKey(state.RetentionMs)
-	use := fmt.Sprintf(`a map of the new values such as { %q = "3d" }, or true`, nameOf(retention))
+	validForms := fmt.Sprintf(`a map of the new values such as { %q = "3d" }, or true`, nameOf(retention))
 	return func(v cty.Value) (c Consent, err error) {
 		if !v.Type().IsObjectType() && !v.Type().IsMapType() {
-			c.Any, err = convertValue[bool](v, cty.Bool, use)
+			c.Any, err = convertValue[bool](v, cty.Bool, validForms)
 			return c, err
 		}
 		c.Values = map[string]*string{}
@@ -104,7 +107,7 @@ func asConsent(nameOf func(state.TopicConfig) string) func(cty.Value) (Consent, 
 			key, given := it.Element()
 			name := key.AsString()
 			if !slices.Contains(names, name) {
-				return c, fmt.Errorf("%s is not a config of this block. Use %s", phrase.Quote(name), use)
+				return c, fmt.Errorf("%s is not a config of this block. Use %s", phrase.Quote(name), validForms)
 			}
 			c.Values[name], err = asAllowedValue(topicConfigName(name), given)
 			if err != nil {

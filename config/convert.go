@@ -17,12 +17,11 @@ import (
 	"ballast/state"
 )
 
-// This file has the converters for the values of attributes, which callers pass to the function
-// read. Each is named asX, and turns a cty value into a Go value. Its error tells the user what to
-// write instead.
+// This file has the converters for the values of attributes. Each is named asX, and turns a cty value into a Go value.
+// Its error tells the user what to write instead. Callers pass a converter to [read].
 
-// convertValue converts a value to the cty type t, and then to the Go type T. If that fails, the
-// error tells the user what to write instead. The last argument describes that, such as "a string".
+// convertValue converts a value to the cty type t, and then to the Go type T. The argument use describes a valid
+// value for the error: "a string" gives the error "use a string".
 func convertValue[T any](v cty.Value, t cty.Type, use string) (out T, err error) {
 	v, err = convert.Convert(v, t)
 	if err == nil {
@@ -177,16 +176,16 @@ func joinFirstErrors(errs []error) error {
 // values that are not null, as text.
 func asFields(v cty.Value, names ...string) (map[string]string, error) {
 	fields := english.WordSeries(names, "and")
-	out, err := convertValue[map[string]*string](v, cty.Map(cty.String), "an object with "+fields)
+	given, err := convertValue[map[string]*string](v, cty.Map(cty.String), "an object with "+fields)
 	if err != nil {
 		return nil, err
 	}
 	texts := map[string]string{}
-	for _, name := range slices.Sorted(maps.Keys(out)) {
+	for _, name := range slices.Sorted(maps.Keys(given)) {
 		if !slices.Contains(names, name) {
 			return nil, fmt.Errorf("the object can have only %s.%s", fields, phrase.DidYouMean(name, names))
 		}
-		if text := out[name]; text != nil {
+		if text := given[name]; text != nil {
 			texts[name] = *text
 		}
 	}
@@ -195,16 +194,16 @@ func asFields(v cty.Value, names ...string) (map[string]string, error) {
 
 // asEach returns a converter for a list of one or more strings. It converts each string with the
 // given function.
-func asEach[T any](convert func(string) (T, error)) func(cty.Value) ([]T, error) {
+func asEach[T any](parse func(string) (T, error)) func(cty.Value) ([]T, error) {
 	return func(v cty.Value) (out []T, err error) {
 		texts, err := asStrings(v)
 		if err == nil && len(texts) == 0 {
 			err = errors.New("the list is empty, so the block has no effect. Remove the block")
 		}
 		for _, text := range texts {
-			item, invalid := convert(text)
-			if invalid != nil {
-				return nil, invalid
+			item, parseErr := parse(text)
+			if parseErr != nil {
+				return nil, parseErr
 			}
 			out = append(out, item)
 		}

@@ -47,7 +47,7 @@ func (l *loader) readDefaults(d *Desired) {
 			l.add(problem)
 		}
 	}
-	if !*b.failed {
+	if hasErrors := *b.failed; !hasErrors {
 		d.Defaults = l.defaults.Settings
 	}
 	for _, syntax := range l.uniqueBlocks(namedDefaults) {
@@ -135,8 +135,8 @@ func (c conflict) diagnostic(topic string) diag.Diagnostic {
 }
 
 // DefaultsOf returns the settings that an empty block for a topic would inherit. The second result
-// has the attributes on which the matching defaults blocks disagree, named like the keys of
-// Topic.Lines. The topic's block must set these itself.
+// has the attributes on which the matching defaults blocks disagree, as paths such as
+// "replicas.racks". The topic's block must set these itself.
 func (d *Desired) DefaultsOf(topic string) (defaults Topic, ambiguous []string) {
 	matches := d.patternsOf(topic)
 	for _, c := range matches.conflicts() {
@@ -229,8 +229,9 @@ func (d *Desired) UndeclaredRules(topic string) (*Topic, []diag.Diagnostic) {
 // journalMinISR is the min.insync.replicas of a new journal.
 const journalMinISR = 2
 
-// adaptToJournal keeps rules for undeclared topics from weakening the journal's min ISR. Rules that set a number
-// of replicas get journalMinISR. Other rules leave the min ISR as it is.
+// adaptToJournal changes the rules for undeclared topics so that they cannot weaken the journal's min ISR. If the rules
+// set a number of replicas, directly or with per_rack, their min ISR becomes journalMinISR. Otherwise they set no
+// min ISR.
 func adaptToJournal(rules *Topic) {
 	if rules.ReplicationFactor == 0 {
 		for _, n := range rules.Replicas.PerRack {
@@ -249,7 +250,8 @@ func (d *Desired) hasEnoughReplicasForJournal(rules *Topic) bool {
 	if rules.ReplicationFactor != 0 {
 		return rules.ReplicationFactor > journalMinISR
 	}
-	// A rule such as brokers = [1, 2] is meant for topics with two replicas, and leaves too few brokers for the journal.
+	// The rules set no number of replicas, so estimate the number that they were written for. For example,
+	// brokers = [1, 2] is meant for topics with two replicas, and leaves too few brokers for the journal.
 	r := &rules.Replicas
 	limitsBrokers := r.Brokers != nil || r.Racks != nil || r.Class != ""
 	intendedReplicas := max(len(r.Brokers), len(r.Racks), d.Defaults.ReplicationFactor)

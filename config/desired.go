@@ -74,7 +74,7 @@ func (d *Desired) Topic(name string) *Topic {
 }
 
 // Mentions reports whether the configuration declares a topic, or might declare it in the unreadable folder of
-// a Broken team.
+// a team with errors.
 func (d *Desired) Mentions(name string) bool { return d.Declares(name) || d.IsOfBrokenTeam(name) }
 
 // Declares reports whether the configuration has a block for a topic. A block with errors counts, and so do an
@@ -94,6 +94,7 @@ func (d *Desired) Expects(t *state.Topic) bool {
 // IsFromDefaults reports whether a topic inherits an attribute, such as "config.retention.ms", from a defaults
 // block.
 func (d *Desired) IsFromDefaults(t *Topic, attribute string) bool {
+	// An inherited attribute keeps the line that it has in the defaults block.
 	at, isDeclared := t.Lines[attribute]
 	inPattern := func(p Pattern) bool { return p.Settings.Lines[attribute] == at }
 	return isDeclared && (d.Defaults.Lines[attribute] == at || slices.ContainsFunc(d.Patterns, inPattern))
@@ -113,7 +114,7 @@ type Cluster struct {
 	TLS *TLS
 	// SASL is nil if connections do not authenticate with SASL.
 	SASL *SASL
-	// Hosted means place_replicas = false: the cluster chooses brokers and leaders itself.
+	// Hosted is true if the block has place_replicas = false: the cluster chooses brokers and leaders itself.
 	Hosted bool `json:",omitempty"`
 	// Broken means that the block has errors, so it must not be used to connect.
 	Broken bool
@@ -427,10 +428,14 @@ type Apply struct {
 	MaxBatchBytes int64 `json:"max_batch_bytes"`
 	// DiskHeadroom is the free space that a disk needs, as a multiple of the bytes that are copied to it.
 	DiskHeadroom float64 `json:"disk_headroom"`
-	GateTimeout  Seconds `json:"gate_timeout_seconds"`
-	GateSettle   Seconds `json:"gate_settle_seconds"`
+	// GateTimeout is how long apply waits for a broker or a replica to come back.
+	GateTimeout Seconds `json:"gate_timeout_seconds"`
+	// GateSettle is how long the cluster must stay healthy after a problem, before new moves start.
+	GateSettle Seconds `json:"gate_settle_seconds"`
+	// StallTimeout is how long apply waits for a copy that makes no progress.
 	StallTimeout Seconds `json:"stall_timeout_seconds"`
 	Elections
+	// ReclaimFirst frees disk space first: apply deletes topics and shortens retentions before it moves replicas.
 	ReclaimFirst bool         `json:"reclaim_first"`
 	OnFailedGate OnFailedGate `json:"on_failed_gate"`
 }

@@ -23,9 +23,9 @@ func digest(d Desired) string {
 
 // DeclaresSameAs reports whether two configurations differ at most in how they connect to the cluster.
 func (d *Desired) DeclaresSameAs(other *Desired) bool {
-	withoutConnection := func(d Desired) string {
+	digestWithoutConnection := func(d Desired) string {
 		d.Cluster = Cluster{Hosted: d.Cluster.Hosted}
 		return digest(d)
 	}
-	return withoutConnection(*d) == withoutConnection(*other)
+	return digestWithoutConnection(*d) == digestWithoutConnection(*other)
 }

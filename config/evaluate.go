@@ -66,7 +66,8 @@ func (l *loader) evaluate(e hclsyntax.Expression, in scope) (cty.Value, bool) {
 		return cty.NilVal, false
 	}
 	known := v.IsWhollyKnown()
-	// A variable or local with an error also makes the value unknown. That error is already reported.
+	// Passing null to a function can make the value unknown without any error from HCL. A variable or local with an
+	// error has the same effect, but that error is already reported (HasGeneralError).
 	if !known && !in.allowsUnknown && !l.HasGeneralError {
 		const detail = "It passes null to a function. Give that input a value."
 		l.add(diag.ErrorAt("invalid_expression", "The expression has no value", detail, e.Range()).About(in.topic))
@@ -95,7 +96,7 @@ func (l *loader) checkReferences(references []hcl.Traversal, topic string) bool 
 		candidates := len(l.variables) + len(l.locals)
 		letterPairs := len(name) * len(name)
 		costPerCandidate := budget.ExpressionCost + letterPairs/budget.LetterPairsPerUnit
-		_ = l.budget.Spend(candidates * costPerCandidate)
+		_ = l.budget.Spend(candidates * costPerCandidate) // An error stays in l.budget.Err.
 		if !l.isIncomplete {
 			l.add(problem.About(topic))
 		}
@@ -162,7 +163,7 @@ func (l *loader) evaluateCondition(condition, message hclsyntax.Expression, in s
 // a bool. A value of the wrong type, such as a list, is an error even while the value is unknown.
 func (l *loader) isFalse(condition hclsyntax.Expression, in scope) bool {
 	v, _ := l.evaluate(condition, in)
-	if v == cty.NilVal {
+	if v == cty.NilVal { // The evaluation has failed. A value that is only unknown is checked below.
 		return false
 	}
 	holds, err := convert.Convert(v, cty.Bool)
@@ -204,7 +205,8 @@ func (l *loader) functions(folder string) map[string]function.Function {
 // always relative to the configuration's directory.
 func (l *loader) fileFunction(folder string, access secretAccess) function.Function {
 	dir := l.source
-	if access == allSecrets && !l.options.Offline {
+	isForCredential := access == allSecrets
+	if isForCredential && !l.options.Offline {
 		dir = hclfile.Disk(l.dir) // Credentials come from the disk, because a commit has none, or only encrypted ones.
 	}
 	return function.New(&function.Spec{
@@ -214,8 +216,9 @@ func (l *loader) fileFunction(folder string, access secretAccess) function.Funct
 			if err := l.budget.Spend(budget.FileCost); err != nil {
 				return cty.NilVal, err
 			}
-			src, err := hclfile.ReadWithin(dir, folder, args[0].AsString())
-			readsCredentialFromCommit := access == allSecrets && l.options.Offline && l.options.Commit != nil
+			path := args[0].AsString()
+			src, err := hclfile.ReadWithin(dir, folder, path)
+			readsCredentialFromCommit := isForCredential && l.options.Offline && l.options.Commit != nil
 			if err != nil && readsCredentialFromCommit {
 				return cty.UnknownVal(cty.String), nil // The file can still exist on the machine that connects.
 			}
@@ -223,12 +226,12 @@ func (l *loader) fileFunction(folder string, access secretAccess) function.Funct
 			if err = cmp.Or(err, budgetErr); err != nil {
 				return cty.NilVal, err
 			}
-			if access != allSecrets && credentialText.Match(src) {
+			if !isForCredential && credentialText.Match(src) {
 				return cty.NilVal, fmt.Errorf("%s has credentials, which only the cluster block can read",
-					phrase.Quote(args[0].AsString()))
+					phrase.Quote(path))
 			}
 			if access == noSecrets {
-				l.noteInput(args[0].AsString(), src)
+				l.noteInput(path, src)
 			}
 			return cty.StringVal(string(src)), budget.CheckText(string(src))
 		},

@@ -29,28 +29,40 @@ var functionCosts = map[string]func(args []cty.Value) int{
 		separator, text := budget.TextOf(args[0]), budget.TextOf(args[1])
 		return budget.ExpressionCost * strings.Count(text, separator)
 	},
-	"join": func(args []cty.Value) int { return budget.CostOf(args[0]) * countElements(args[1:]...) },
-	"indent": func(args []cty.Value) int {
-		return strings.Count(budget.TextOf(args[1]), "\n") * maxPadding / budget.BytesPerUnit
+	"join": func(args []cty.Value) int {
+		separator, lists := args[0], args[1:]
+		return budget.CostOf(separator) * countElements(lists...)
 	},
-	"distinct":  func(args []cty.Value) int { return countElements(args[0]) * countElements(args[0]) },
-	"format":    formatCost,
-	"parseint":  func(args []cty.Value) int { return budget.CostOf(args[0]) * budget.CostOf(args[0]) },
+	"indent": func(args []cty.Value) int {
+		text := budget.TextOf(args[1])
+		return strings.Count(text, "\n") * maxPadding / budget.BytesPerUnit
+	},
+	"distinct": func(args []cty.Value) int {
+		elements := countElements(args[0])
+		return elements * elements // Each element is compared with the others.
+	},
+	"format": formatCost,
+	"parseint": func(args []cty.Value) int {
+		digits := args[0]
+		return budget.CostOf(digits) * budget.CostOf(digits) // Parsing a big number takes quadratic time.
+	},
 	"tolist":    conversionCost,
 	"toset":     conversionCost,
 	"csvdecode": func(args []cty.Value) int { return budget.ExpressionCost * len(budget.TextOf(args[0])) },
 	"trim": func(args []cty.Value) int {
-		return budget.CostOf(args[0]) * budget.CostOf(args[1]) / budget.ExpressionCost
+		text, cutset := args[0], args[1]
+		return budget.CostOf(text) * budget.CostOf(cutset) / budget.ExpressionCost
 	},
 	"setunion":        setCost,
 	"setintersection": setCost,
 	"setsubtract":     setCost,
 	"formatlist": func(args []cty.Value) int {
-		row := slices.Clone(args)
-		for i, arg := range row {
-			row[i] = largestElement(arg)
+		largestRow := slices.Clone(args)
+		for i, arg := range args {
+			largestRow[i] = largestElement(arg)
 		}
-		return countElements(args[1:]...) * formatCost(row)
+		maxRows := countElements(args[1:]...)
+		return maxRows * formatCost(largestRow)
 	},
 	"setproduct": func(args []cty.Value) int {
 		rows := 1
@@ -148,8 +160,8 @@ func checkFormat(args []cty.Value) error {
 }
 
 func checkIndent(args []cty.Value) error {
-	n := args[0]
-	if n.IsKnown() && !n.IsNull() && n.GreaterThan(cty.NumberIntVal(maxPadding)).True() {
+	spaces := args[0]
+	if spaces.IsKnown() && !spaces.IsNull() && spaces.GreaterThan(cty.NumberIntVal(maxPadding)).True() {
 		return fmt.Errorf("the limit is %d spaces", maxPadding)
 	}
 	return nil

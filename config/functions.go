@@ -15,8 +15,8 @@ import (
 	"ballast/config/units"
 )
 
-// standardFunctions are the functions of the language that come from the libraries cty and hcl. Those that
-// could exhaust the memory or the stack first check their arguments, as function_limits.go says.
+// standardFunctions are the functions of the language that come from the libraries cty and hcl. Some could
+// exhaust the memory or the stack, so their arguments are checked before the call. See function_limits.go.
 var standardFunctions = map[string]function.Function{
 	"abs":             stdlib.AbsoluteFunc,
 	"can":             tryfunc.CanFunc,
@@ -113,7 +113,8 @@ func stringPredicate(test func(s, part string) bool) function.Function {
 		Params: []function.Parameter{{Name: "text", Type: cty.String}, {Name: "part", Type: cty.String}},
 		Type:   function.StaticReturnType(cty.Bool),
 		Impl: func(args []cty.Value, _ cty.Type) (cty.Value, error) {
-			return cty.BoolVal(test(args[0].AsString(), args[1].AsString())), nil
+			text, part := args[0].AsString(), args[1].AsString()
+			return cty.BoolVal(test(text, part)), nil
 		},
 	})
 }
@@ -139,8 +140,8 @@ var partitionsFor = function.New(&function.Spec{
 			}
 			rates[i] = rate
 		}
-		const roundingError = 1e-9 // Without it, an imprecise division could add a partition.
-		const maxExactInteger = 1 << 53
+		const roundingError = 1e-9      // Without it, an imprecise division could add a partition.
+		const maxExactInteger = 1 << 53 // Above it, a float64 cannot hold every integer.
 		target, producer, consumer := rates[0], rates[1], rates[2]
 		perPartition := min(producer, consumer)
 		partitions := math.Ceil(target/perPartition - roundingError)

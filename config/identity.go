@@ -43,8 +43,8 @@ func (all Identities) WithID(id string) (Identity, bool) {
 }
 
 // Match finds the block in another version of the configuration that is for the same cluster as own. The
-// receiver must contain own. Blocks match by id. If either block has no id, they match if their labels are
-// equal, or if each version has only one block.
+// receiver is the version that contains own. Blocks match by id. If either block has no id, they match if their labels
+// are equal, or if each version has only one block.
 func (all Identities) Match(own Identity, other Identities) (Identity, bool) {
 	if slices.Contains(other, own) {
 		return own, true
@@ -102,6 +102,7 @@ func (l *loader) statedID(b *hcl.Block) string {
 	evaluator := l
 	if len(stated.Expr.Variables()) > 0 {
 		// Locals can depend on cluster.name, so they are evaluated for the block's own cluster.
+		// skipsIDs keeps this nested Load from starting yet another one.
 		evaluator = Load(l.dir, Options{
 			Cluster: b.Labels[0], Commit: l.options.Commit, Edited: l.options.Edited,
 			Offline: true, Blocks: []string{"cluster"}, skipsIDs: true,
@@ -127,7 +128,8 @@ func idAttribute(b *hcl.Block) *hclsyntax.Attribute {
 // Commands that load only some blocks skip this check, so that they still work during an incident.
 func (l *loader) checkIdentity(d *Desired) {
 	stated := idAttribute(l.cluster)
-	if len(l.clusters) < 2 || stated == nil || l.options.Blocks != nil {
+	loadsOnlySomeBlocks := l.options.Blocks != nil
+	if len(l.clusters) < 2 || stated == nil || loadsOnlySomeBlocks {
 		return
 	}
 	own := d.Identity()

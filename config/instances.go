@@ -59,12 +59,14 @@ func (l *loader) expandForEach(syntax *hcl.Block, forEach *hclsyntax.Attribute) 
 		ok = false
 	}
 	if !ok {
+		// With a placeholder for each.key and each.value, the block can still be checked for more errors.
 		unknown := forEachElement{key: cty.UnknownVal(cty.String), value: cty.DynamicVal}
 		in := l.instanceOf(syntax, unknown.context(l.ctx))
 		in.name, in.nameUnknown = "", true
 		return []instance{in}
 	}
 	var all []instance
+	// Each instance evaluates the block again. Only for_each is evaluated just once.
 	repeatedBytes := budget.LengthOf(body) - budget.LengthOf(forEach)
 	// If all elements have the same clusters, dropOtherClusters has already checked the whole block.
 	hasOwnClusters := hasClustersPerElement(syntax)
@@ -141,9 +143,9 @@ func (l *loader) forEachElements(e hclsyntax.Expression) ([]forEachElement, bool
 // asForEach accepts a map or a list of strings. Each string of a list is both the key and the value of its
 // element.
 func asForEach(v cty.Value) ([]forEachElement, error) {
-	const use = "a map or a list of strings"
+	const expected = "a map or a list of strings"
 	if v.IsNull() || v.Type().IsPrimitiveType() {
-		return nil, errors.New("use " + use)
+		return nil, errors.New("use " + expected)
 	}
 	if v.LengthInt() > maxForEach {
 		return nil, fmt.Errorf("it has %d elements; the limit is %d", v.LengthInt(), maxForEach)
@@ -156,7 +158,7 @@ func asForEach(v cty.Value) ([]forEachElement, error) {
 		}
 		return elements, nil
 	}
-	names, err := convertValue[[]string](v, cty.List(cty.String), use)
+	names, err := convertValue[[]string](v, cty.List(cty.String), expected)
 	for _, name := range names {
 		elements = append(elements, forEachElement{key: cty.StringVal(name), value: cty.StringVal(name)})
 	}

@@ -69,7 +69,7 @@ func newSetting[T any](path string, convert func(cty.Value) (T, error), field fu
 type layer struct {
 	Settings Topic
 
-	// stated is like Topic.Lines, but also has the attributes that are set to null.
+	// stated has the source line of each attribute, by path. Unlike Topic.Lines, it includes those set to null.
 	stated map[string]diag.Source
 	// invalid has the paths of the attributes with errors.
 	invalid []string
@@ -86,8 +86,8 @@ func readLayers(b *block) *layer {
 	if override == nil {
 		return merged
 	}
-	// The "on" block gets its own failed flag. With the shared flag, one invalid value in b would mark the whole
-	// layer as broken. Such a value must break only the topics that inherit it.
+	// readLayer marks a whole layer as broken if its block has already failed. An invalid value in b must break only
+	// the topics that inherit it, so the "on" block must not share b's failed flag.
 	override.failed = new(bool)
 	top := readLayer(override)
 	*b.failed = *b.failed || *override.failed
@@ -139,14 +139,15 @@ func readLayer(b *block) *layer {
 	for key, c := range configs {
 		path := "config." + key
 		out.stated[path] = sourceOf(c.at)
+		if isNull := !c.invalid && c.text == ""; isNull {
+			continue
+		}
 		if c.invalid {
 			out.invalid = append(out.invalid, path)
-		} else if c.text != "" {
+		} else {
 			out.Settings.Config[key] = c.text
 		}
-		if c.invalid || c.text != "" {
-			out.Settings.Lines[path] = sourceOf(c.at)
-		}
+		out.Settings.Lines[path] = sourceOf(c.at)
 	}
 	return out
 }

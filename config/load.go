@@ -46,9 +46,9 @@ type Options struct {
 	// Commit is nil, or has the files of the directory as they are in a git commit. These files alone then
 	// decide what is declared. Vars, VarFiles, Env and the files on the disk affect only the cluster block.
 	Commit hclfile.Dir
-	// Cache is nil, or is shared by loads with Commit. It needs FolderIDs, which has git's tree id of each team's
-	// folder, by the team's name.
-	Cache     *Cache
+	// Cache is optional, and can be shared by several loads that set Commit. It needs FolderIDs.
+	Cache *Cache
+	// FolderIDs maps the name of each team to git's tree id of its folder.
 	FolderIDs map[string]string
 
 	// The field Only limits which teams and topics are read. TopicIndex is optional. It makes
@@ -71,13 +71,14 @@ type Options struct {
 	// result only shows what the files state, and must not be used to make a plan.
 	IgnoreContradictions bool
 
-	// skipsIDs is set when the files are loaded to evaluate a cluster_id. It ends the recursion.
+	// skipsIDs is set when the files are loaded to evaluate a cluster_id. It keeps that load from starting another.
 	skipsIDs bool
 }
 
 // Part chooses the part of a configuration that is read. The zero value chooses everything.
 type Part struct {
-	// Team is nil, or chooses the teams whose folders are read. The others are Broken, without an error.
+	// Team is nil, or chooses the teams whose folders are read. The other teams get their field Broken set,
+	// but cause no error.
 	Team func(*Team) bool
 	// Topic is nil, or chooses the topics that are read. The others count as undeclared, and the lines in
 	// diagnostics can be wrong.
@@ -249,7 +250,8 @@ func (l *loader) load(files []*hclfile.File) *Loaded {
 		return &Loaded{Desired: Empty().Desired, Clusters: l.clusters}
 	}
 	d.Clusters, d.Identities = l.clusters, l.identities
-	// dropOtherClusters removes the teams of other clusters. Their folders must not cause a warning, so list them now.
+	// List the folders before dropOtherClusters removes the teams of other clusters. Otherwise warnOfUnreadFiles would
+	// warn of those teams' folders.
 	allTeamFolders := lists.Map(l.blocks["team"], func(b *hcl.Block) string {
 		team := Team{Name: b.Labels[0]}
 		return team.Folder()
@@ -350,7 +352,7 @@ func (l *loader) onlyNeeded(files []*hclfile.File) []*hclfile.File {
 	var all []*hclsyntax.Block
 	for _, f := range files {
 		if f.Body == nil {
-			f.RecoverBlocks(kinds)
+			f.RecoverBlocks(kinds) // This can set Body, if all syntax errors are in other kinds of blocks.
 		}
 		if f.Body != nil {
 			all = append(all, f.Body.Blocks...)
@@ -376,13 +378,14 @@ func (l *loader) removeUnneeded(file *hclsyntax.Body, used hclfile.NameSet) {
 			b.Body.Blocks = nil
 			maps.DeleteFunc(b.Body.Attributes, isUnusedLocal)
 			kept = append(kept, b)
-		case hclfile.CouldBeOneOf(l.options.Blocks, b.Type):
+		case hclfile.CouldBeOneOf(l.options.Blocks, b.Type): // A misspelled type is kept, so that it is reported.
 			kept = append(kept, b)
 		case b.Type == "variable" && len(b.Labels) == 1:
 			if name := b.Labels[0]; used.Has("var", name) {
 				kept = append(kept, b)
 			} else {
-				l.skippedVariables[name] = &variable{name: name, sensitive: b.Body.Attributes["sensitive"] != nil}
+				mayBeSensitive := b.Body.Attributes["sensitive"] != nil
+				l.skippedVariables[name] = &variable{name: name, sensitive: mayBeSensitive}
 			}
 		}
 	}

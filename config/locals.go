@@ -79,7 +79,7 @@ func (l *loader) evaluateLocal(current *local, path []string) {
 		}
 		other := l.locals[name]
 		if other == nil {
-			continue
+			continue // Evaluating the expression reports the unknown name.
 		}
 		if other.started && !other.done {
 			cycle := path[slices.Index(path, "local."+other.name):]

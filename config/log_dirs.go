@@ -44,7 +44,9 @@ func readLogDirs(broker *block) LogDirs {
 		read(b, "drain", &dir.Drain, asBool)
 		read(b, "dead", &dir.Dead, asBool)
 		if len(b.labels) != 1 {
-			continue // The broker has no log_dir block, or checkNames has reported the wrong number of labels.
+			// For a broker without log_dir blocks, innerBlocks returns one empty placeholder. For a real block,
+			// checkNames has reported the wrong number of labels.
+			continue
 		}
 		dir.Path = b.labels[0]
 		if earlier := first[dir.Path]; earlier != nil {

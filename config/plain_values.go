@@ -76,17 +76,17 @@ func (l *loader) readValues() (blocks []ValueBlock) {
 			}
 			continue
 		}
-		first := map[state.Entity]instance{}
+		seen := map[state.Entity]instance{}
 		for _, in := range l.instances(kind.Block) {
 			b := l.openInstance(in)
 			e := state.Entity{Block: kind.Block, Name: in.name}
 			if kind == state.Quotas {
 				e.Name = readQuotaEntity(b, in).String()
 			}
-			if earlier, isRepeated := first[e]; isRepeated && !*b.failed {
+			if earlier, isRepeated := seen[e]; isRepeated && !*b.failed {
 				b.fail("duplicate_block", "Duplicate "+e.Words(), in.duplicateAdvice(earlier), in.nameAt)
 			}
-			first[e] = in
+			seen[e] = in
 			blocks = appendValueBlock(blocks, b, e)
 		}
 	}
@@ -103,7 +103,7 @@ func appendValueBlock(blocks []ValueBlock, b *block, e state.Entity) []ValueBloc
 	} else {
 		readValueAttributes(b, &v)
 	}
-	if kind.IsInherited() {
+	if kind.IsInherited() { // A default that topics inherit, such as the retention, can delete their records.
 		read(b, "allow_data_loss", &v.AllowDataLoss, asDefaultsConsent)
 	}
 	if kind == state.Quotas && !*b.failed {
@@ -137,7 +137,8 @@ func readValueAttributes(b *block, v *ValueBlock) {
 // accepts such a quota, which all but stops the clients.
 func warnOfBareRate(b *block, e state.Entity, attribute string, given cty.Value) {
 	const lowestUsual = 1000 // bytes per second
-	if n, err := asInteger(1, lowestUsual-1)(given); err == nil {
+	asLowBareNumber := asInteger(1, lowestUsual-1)
+	if n, err := asLowBareNumber(given); err == nil {
 		summary := fmt.Sprintf("Very small %s in %s", attribute, e.Words())
 		detail := fmt.Sprintf("%d bytes per second would almost stop a client. "+
 			`If you meant megabytes per second, write "%[1]dMB/s".`, n)
@@ -301,8 +302,9 @@ func canDeclareEntity(e state.Entity) bool {
 	case kind != state.Quotas:
 		return e.Name != "" && isRepresentable(e.Name)
 	}
+	// For a quota, check that reading its block would give the same entity again.
 	selectors := kind.SelectorsOf(e.Name)
-	if selectors == nil {
+	if selectors == nil { // The block's name is the principal.
 		selectors = map[string]string{state.QuotaPrincipal: e.Name}
 	}
 	entity, _, err := quotaEntityOf(selectors)

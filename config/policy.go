@@ -29,6 +29,7 @@ type Policy struct {
 	Condition string
 	Source    diag.Source `json:"-"`
 
+	// usesEdits is true if the condition or the message can read plan.edits.
 	usesEdits bool
 	reads     []policyRead
 	evaluate  func(PolicyInput) []diag.Diagnostic
@@ -111,18 +112,19 @@ func (l *loader) evaluatePolicy(p Policy, condition, message hclsyntax.Expressio
 		// Raise the limits in proportion to the length of plan.edits. A large drain can have more
 		// edits than the usual limits allow.
 		allowance := in.Plan.Edits.addTo(ctx.Variables)
-		l.budget.Slack = allowance
+		l.budget.Slack = allowance // This raises the limit for a single value.
 		l.budget.Left += allowance
 	}
 	evaluation := *l // The copy collects only the diagnostics of this evaluation.
 	evaluation.Set = diag.Set{}
-	within := scope{ctx: ctx, topic: topic, allowsUnknown: in.declared != nil}
-	if text := evaluation.evaluateCondition(condition, message, within); text != "" {
+	isWithoutCluster := in.declared != nil // Only the values that the files declare are known then.
+	within := scope{ctx: ctx, topic: topic, allowsUnknown: isWithoutCluster}
+	if whyFalse := evaluation.evaluateCondition(condition, message, within); whyFalse != "" {
 		summary := "Policy " + phrase.Quote(p.Name)
 		if topic != "" {
 			summary += " fails for topic " + strconv.Quote(topic)
 		}
-		violation := diag.New(p.Severity, "policy", summary, text, condition.Range())
+		violation := diag.New(p.Severity, "policy", summary, whyFalse, condition.Range())
 		evaluation.add(violation.About(topic).Evaluating(condition, ctx))
 	}
 	return evaluation.All

@@ -47,7 +47,8 @@ func (p *Policy) certainFailures(in PolicyInput) []diag.Diagnostic {
 		return !v.IsWhollyKnown()
 	}
 	if slices.ContainsFunc(p.reads, isUnknown) {
-		return lists.Filter(p.Evaluate(in), func(d diag.Diagnostic) bool { return d.Code == "policy" })
+		isViolation := func(d diag.Diagnostic) bool { return d.Code == "policy" }
+		return lists.Filter(p.Evaluate(in), isViolation)
 	}
 	return p.Evaluate(in)
 }
@@ -76,7 +77,7 @@ func (p *Policy) declaredTopic(t *Topic, team string, object cty.Type) cty.Value
 		"replication_factor":  t.ReplicationFactor,
 		"min_insync_replicas": topicconfig.IntValue(t.Config[state.MinISRConfig]),
 	} {
-		if n > 0 {
+		if isStated := n > 0; isStated {
 			values[name] = cty.NumberIntVal(int64(n))
 		}
 	}
@@ -108,7 +109,7 @@ func (p *Policy) declaredConfig(t *Topic) cty.Value {
 	for key, value := range t.Config {
 		values[key] = cty.StringVal(value)
 	}
-	if len(values) == 0 {
+	if len(values) == 0 { // cty.MapVal panics on an empty map.
 		return unknown
 	}
 	return cty.MapVal(values)

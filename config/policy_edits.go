@@ -62,9 +62,10 @@ func usesEdits(e hclsyntax.Expression) bool {
 		if t.RootName() != "plan" {
 			return false
 		}
-		if len(t) == 1 {
+		if usesWholePlan := len(t) == 1; usesWholePlan {
 			return true
 		}
+		// Any index counts as a use, since it could be plan["edits"].
 		attribute, isAttribute := t[1].(hcl.TraverseAttr)
 		return !isAttribute || attribute.Name == "edits"
 	})

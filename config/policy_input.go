@@ -113,6 +113,6 @@ func (in PolicyInput) variables() map[string]cty.Value {
 		return v, nil
 	})
 	variables := v.AsValueMap()
-	setEdits(variables, cty.ListValEmpty(editType))
+	setEdits(variables, cty.ListValEmpty(editType)) // PolicyEdits.addTo sets the real list if a policy uses it.
 	return variables
 }

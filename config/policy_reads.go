@@ -59,6 +59,7 @@ func (l *loader) readsOf(condition hclsyntax.Expression) []policyRead {
 			reads[path.SourceRange()] = policyRead{path: path}
 		}
 	}
+	// Narrow each reference to the part that is used. For example, lookup(topic.config, "a", "") reads only key "a".
 	narrowed := maps.Clone(reads)
 	_ = hclsyntax.VisitAll(condition, func(node hclsyntax.Node) hcl.Diagnostics {
 		whole, part, isKey := l.selectionIn(node)
@@ -70,10 +71,10 @@ func (l *loader) readsOf(condition hclsyntax.Expression) []policyRead {
 		if asksForKey {
 			whole = call.Args[0]
 		}
-		r, isRead := reads[whole.Range()]
+		r, isReference := reads[whole.Range()]
 		word, isConstant := l.plainText(part)
 		switch {
-		case !isRead, !isConstant: // There is nothing to narrow.
+		case !isReference, !isConstant: // There is nothing to narrow.
 		case isKey, asksForKey:
 			path := append(slices.Clip(r.path), hcl.TraverseIndex{Key: cty.StringVal(word)})
 			narrowed[whole.Range()] = policyRead{path: path, asksForKey: asksForKey}

@@ -76,8 +76,10 @@ func originOf(operand hclsyntax.Expression, loops []*hclsyntax.ForExpr) hclsynta
 			return originOf(e.Args[0], loops)
 		}
 	case *hclsyntax.ScopeTraversalExpr:
-		if i := loopOf(e, loops); i >= 0 && len(e.Traversal) == 1 {
-			return originOf(loops[i].CollExpr, loops[:i])
+		isBareName := len(e.Traversal) == 1
+		if i := loopOf(e, loops); i >= 0 && isBareName {
+			outerLoops := loops[:i]
+			return originOf(loops[i].CollExpr, outerLoops)
 		}
 		return e
 	}
@@ -107,11 +109,11 @@ func editAttribute(e hclsyntax.Expression, loops []*hclsyntax.ForExpr) string {
 // anyElement is the step of a path that stands for an element of a list.
 const anyElement = ""
 
-// pathOf is like namesIn, but also follows loops and splats. For both plan.edits[*].field and
+// pathOf returns the names along a reference, and follows loops and splats. For both plan.edits[*].field and
 // [for e in plan.edits : e.field], it returns "plan", "edits", anyElement and "field". If the origin is unknown,
 // the result is empty or starts with anyElement.
 func pathOf(expression hclsyntax.Expression, loops []*hclsyntax.ForExpr) []string {
-	const stepsToList = 2 // as in plan.edits
+	const stepsToList = 2 // The only list that matters here is plan.edits, whose path has two steps.
 	elementOf := func(path []string) []string {
 		if len(path) > stepsToList { // A loop or a splat has already selected the elements.
 			return path
@@ -155,7 +157,8 @@ func (l *loader) checkFields(attribute string, words hclsyntax.Expression) {
 // checkWords reports constant strings that are compared with a subject, such as change.action, and can never match.
 func (l *loader) checkWords(subject, words hclsyntax.Expression) {
 	reference, isReference := subject.(*hclsyntax.ScopeTraversalExpr)
-	if !isReference || l.options.EarlierThan != nil { // An older ballast may have had other words.
+	isEarlierVersion := l.options.EarlierThan != nil
+	if !isReference || isEarlierVersion { // An older ballast may have had other words.
 		return
 	}
 	switch strings.Join(namesIn(reference.Traversal), ".") {

@@ -70,7 +70,7 @@ var (
 // acl returns the ACL that one name in the attribute grants. It returns false if the name is invalid.
 func (a Activity) acl(principal, name string) (state.ACL, bool) {
 	resource := state.Resource{Kind: a.Kind, Name: name}
-	if name != state.Wildcard {
+	if name != state.Wildcard { // To Kafka, "*" alone is a literal name, not an empty prefix.
 		resource.Name, resource.Prefixed = strings.CutSuffix(name, "*")
 	}
 	syntax := nameOrPrefix
@@ -103,6 +103,7 @@ func AttributeOf(acl state.ACL) string {
 	if i < 0 || !isName(acl.Principal, principalName) {
 		return ""
 	}
+	// The attribute would grant another ACL if this one is, for example, a DENY rule or limited to a host.
 	if granted, valid := Activities[i].acl(acl.Principal, acl.Glob()); !valid || granted != acl {
 		return ""
 	}

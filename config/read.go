@@ -78,12 +78,13 @@ func (l *loader) uniqueBlocks(name string) []*hcl.Block {
 	var out []*hcl.Block
 	first := map[string]*hcl.Block{}
 	for _, syntax := range l.blocks[name] {
-		if before := first[syntax.Labels[0]]; before != nil {
-			what := syntax.Type + " " + phrase.Quote(syntax.Labels[0])
+		label := syntax.Labels[0]
+		if before := first[label]; before != nil {
+			what := syntax.Type + " " + phrase.Quote(label)
 			l.add(duplicateError(what, "duplicate_"+syntax.Type, before.DefRange, syntax.DefRange))
 			continue
 		}
-		first[syntax.Labels[0]] = syntax
+		first[label] = syntax
 		out = append(out, syntax)
 	}
 	return out
@@ -194,7 +195,7 @@ func read[T any](b *block, name string, to *T, convert func(cty.Value) (T, error
 	if err != nil {
 		*b.failed = true
 		invalid := diag.ErrorAt("invalid_value", "Invalid value for "+name, phrase.Sentence(err), a.Expr.Range())
-		if b.secrets == noSecrets {
+		if b.secrets == noSecrets { // Otherwise the values in the expression could reveal a secret.
 			invalid = invalid.Evaluating(a.Expr, b.ctx)
 		}
 		b.loader.add(invalid.About(b.topic))
@@ -225,19 +226,19 @@ func (l *loader) withHint(d diag.Diagnostic, path string) diag.Diagnostic {
 		return d
 	}
 	name := l.text(d.At)
-	hasConfig := schema.HasName(path, "config")
-	key := topicconfig.SuggestKey(name)
-	parent, inOverride := strings.CutSuffix(path, ".on")
+	allowsConfig := schema.HasName(path, "config")
+	similarKey := topicconfig.SuggestKey(name)
+	parent, isInOnBlock := strings.CutSuffix(path, ".on")
 	hint := habits.Hint(habits.Name, name)
 	isOnlyForTopics := schema.HasName("topic", name) && !schema.HasName("defaults", name)
 	isOnlyForParent := schema.HasName(parent, name) && !schema.HasName(path, name)
-	hasClustersButNoOverrides := schema.HasName(path, "clusters") && !schema.HasName(path, "on")
+	allowsClustersButNotOn := schema.HasName(path, "clusters") && !schema.HasName(path, "on")
 	switch {
 	case strings.HasPrefix(path, "defaults") && isOnlyForTopics:
 		d.Detail = fmt.Sprintf("Only topic blocks can set %s.", name)
-	case inOverride && isOnlyForParent:
+	case isInOnBlock && isOnlyForParent:
 		d.Detail = fmt.Sprintf("An on block cannot have %s. Move it to the %s block.", name, parent)
-	case name == "on" && hasClustersButNoOverrides:
+	case name == "on" && allowsClustersButNotOn:
 		d.Detail = fmt.Sprintf(`A %s block cannot have on. Write one block for each cluster, with clusters = ["NAME"].`, path)
 	case path == "broker" && (name == "config" || name == "configs"):
 		d.Detail = "ballast does not manage the configs of single brokers. " +
@@ -251,10 +252,10 @@ func (l *loader) withHint(d diag.Diagnostic, path string) diag.Diagnostic {
 		return d // The message of hcl already suggests the right name, such as "username" for "user".
 	case hint != "":
 		d.Detail = hint
-	case hasConfig && state.ValueKindOf(path) != nil:
+	case allowsConfig && state.ValueKindOf(path) != nil: // An example is broker_defaults.
 		d.Detail = `Kafka's configs go into a map: config = { "KEY" = … }`
-	case hasConfig && key != "" && key != state.MinISRConfig:
-		d.Detail = fmt.Sprintf("Kafka's topic configs go into a map: config = { %q = … }", key)
+	case allowsConfig && similarKey != "" && similarKey != state.MinISRConfig: // The min ISR has its own attribute.
+		d.Detail = fmt.Sprintf("Kafka's topic configs go into a map: config = { %q = … }", similarKey)
 	}
 	return d
 }

@@ -12,8 +12,8 @@ import (
 	"ballast/state"
 )
 
-// FitRemedy adapts a remedy to the files. If the remedy declares a block that already exists, it points to
-// that block instead. With several clusters, a new broker or defaults block gets a clusters attribute.
+// FitRemedy adapts a remedy to the files. If the remedy declares a block that already exists, the result asks the user
+// to edit that block. With several clusters, a new broker or defaults block gets a clusters attribute.
 func (d *Desired) FitRemedy(r diag.Remedy) diag.Remedy {
 	file, problems := hclsyntax.ParseConfig([]byte(r.Declare), "", hcl.InitialPos)
 	if r.In != "" || r.Declare == "" || problems.HasErrors() {
@@ -27,13 +27,14 @@ func (d *Desired) FitRemedy(r diag.Remedy) diag.Remedy {
 		body := strings.TrimSpace(r.Declare[block.OpenBraceRange.End.Byte:block.CloseBraceRange.Start.Byte])
 		at := sourceOfBlock(d, block)
 		exists := at.File != ""
+		needsClusters := (block.Type == "broker" || block.Type == "defaults") && len(d.Identities) > 1
 		switch {
 		case exists && len(blocks) == 1:
 			r.In = header + " (" + at.Place() + ")"
 			text = body
 		case exists:
 			existing = append(existing, header+" ("+at.Place()+")")
-		case (block.Type == "broker" || block.Type == "defaults") && len(d.Identities) > 1:
+		case needsClusters:
 			text = fmt.Sprintf("%s {\n  clusters = [%q]\n  %s\n}", header, d.Cluster.Name, body)
 		}
 		declarations = append(declarations, text)

@@ -84,7 +84,8 @@ func (l *loader) describeBlocks(kind string) map[string][]reviewLine {
 		return blocks
 	}
 	for _, b := range l.blocks[kind] {
-		if kind == "cluster" && b != l.cluster {
+		isOtherCluster := kind == "cluster" && b != l.cluster
+		if isOtherCluster {
 			continue
 		}
 		header := kind
@@ -133,13 +134,16 @@ const maxShownPath = 120
 // hideCredentials hides an attribute of the cluster block, unless it is known to be harmless.
 func (l *loader) hideCredentials(name string, e hclsyntax.Expression, lines []reviewLine) []reviewLine {
 	call, isCall := hcl.UnwrapExpression(e).(*hclsyntax.FunctionCallExpr)
+	// Only the first argument of env is a name. Any other argument could be the secret itself.
 	onlyNamesEnvVariable := isCall && call.Name == "env" && len(call.Args) == 1
 	if onlyNamesEnvVariable || slices.Contains(publicAttributes, name) {
 		return lines
 	}
 	path, isText := l.plainText(e)
-	looksLikeKey := len(path) > maxShownPath || strings.Contains(path, "-----")
+	const pemMarker = "-----"
+	looksLikeKey := len(path) > maxShownPath || strings.Contains(path, pemMarker)
 	if strings.HasSuffix(name, "_file") && isText && !looksLikeKey {
+		// Show the path, and compare the content too, so that the review reports a replaced file.
 		content, _ := hclfile.ReadWithin(l.source, "", path) // If the file cannot be read, connecting will report that.
 		lines[0].hidden = string(content)
 		return lines
@@ -156,8 +160,8 @@ func hide(lines []reviewLine) reviewLine {
 	return reviewLine{shown: hiddenText, hidden: all.String()}
 }
 
-// describeExpression returns the value of an expression. If that is unknown or a secret, it
-// returns the source text, and a comment for each variable, local and file that it uses.
+// describeExpression returns the value of an expression. If the value is unknown, or could be a secret from env,
+// the result is the source text instead. A comment then follows for each variable, local and file in that text.
 func (l *loader) describeExpression(e hclsyntax.Expression) []reviewLine {
 	if v := l.quietValue(e); v.IsWhollyKnown() && len(callsOf(e, "env")) == 0 {
 		return []reviewLine{{shown: hclfile.ValueText(v)}}

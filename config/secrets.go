@@ -60,7 +60,8 @@ func (l *loader) clusterScopes() (shown, private scope) {
 		variables[name] = v.value
 		isCredential[variablePrefix+name] = v.sensitive
 	}
-	for _, e := range l.credentialExpressions() { // This includes the clusters that are not evaluated.
+	// Only the chosen cluster block is evaluated. So search the syntax, to find the other clusters' credentials too.
+	for _, e := range l.credentialExpressions() {
 		for _, call := range callsOf(e, "env") {
 			if len(call.Args) > 0 {
 				name, _ := l.plainText(call.Args[0])
@@ -105,8 +106,8 @@ func (l *loader) envFunction(check func(name string) error) function.Function {
 		VarParam: &function.Parameter{Name: "default", Type: cty.String},
 		Type:     function.StaticReturnType(cty.String),
 		Impl: func(args []cty.Value, _ cty.Type) (cty.Value, error) {
-			name := args[0].AsString()
-			if len(args) > 2 {
+			name, defaults := args[0].AsString(), args[1:]
+			if len(defaults) > 1 {
 				return cty.NilVal, errors.New("env takes a name and a default")
 			}
 			if err := check(name); err != nil {
@@ -117,8 +118,8 @@ func (l *loader) envFunction(check func(name string) error) function.Function {
 					return cty.StringVal(value), budget.CheckText(value)
 				}
 			}
-			if hasDefault := len(args) == 2; hasDefault {
-				return args[1], nil
+			if len(defaults) == 1 {
+				return defaults[0], nil
 			}
 			if l.options.Offline {
 				return cty.UnknownVal(cty.String), nil
@@ -158,7 +159,7 @@ func (l *loader) checkSecretAccess(e hclsyntax.Expression, references []hcl.Trav
 		case l.hidden[name]:
 			refuse("sensitive_value", "A team cannot use "+name,
 				"It is part of the cluster's credentials. Use another variable or local.", t.SourceRange())
-		case isVariable && !in.seesOutsideValues:
+		case isVariable && !in.seesOutsideValues: // Outside values come from flags or the environment, not the commit.
 			if !l.checkInCommit(v, t.SourceRange()) {
 				ok = false
 			}
@@ -241,6 +242,7 @@ func (l *loader) credentialInputs() map[string]bool {
 	for _, e := range l.credentialExpressions() {
 		add(e)
 	}
+	// Add the locals that use an input. Repeat, since each added local can be used by yet another one.
 	isInput := func(name string) bool { return inputs[name] }
 	for foundMore := len(inputs) > 0; foundMore; {
 		countBefore := len(inputs)
@@ -296,7 +298,7 @@ func (l *loader) namesOf(references []hcl.Traversal) (names []string) {
 	return names
 }
 
-// withoutHidden returns the object var or local without the names that the loader cannot use.
+// withoutHidden returns the object var or local without the credentialInputs that are hidden from a team's folder.
 func (l *loader) withoutHidden(object string, values map[string]cty.Value) cty.Value {
 	maps.DeleteFunc(values, func(name string, _ cty.Value) bool { return l.hidden[object+"."+name] })
 	return cty.ObjectVal(values)

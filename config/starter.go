@@ -72,7 +72,7 @@ func starterDefaults(c Cluster, brokers int) string {
 	values := fmt.Sprintf("replication_factor = %d", factor)
 	if minISR > 0 {
 		values += fmt.Sprintf("\nmin_insync_replicas = %d", minISR)
-	} else if !c.Hosted {
+	} else if !c.Hosted { // The cluster has fewer than three brokers.
 		comment += " With three brokers, use 3 replicas and min_insync_replicas = 2."
 	}
 	return comment + "\ndefaults {\n" + values + "\n}"

@@ -34,8 +34,8 @@ const maxTeamErrors = 20
 // An error that is not about one topic or principal makes the whole team Broken. The team then declares
 // nothing.
 func (l *loader) readTeamFolder(d *Desired, team *Team, hidden map[string]bool) []*declaration {
-	if reads := l.options.Only.Team; reads != nil && !reads(team) {
-		team.Broken = true
+	if isSelected := l.options.Only.Team; isSelected != nil && !isSelected(team) {
+		team.Broken = true // The folder is not read, so plans must leave the team alone as if it had errors.
 		return nil
 	}
 	folder := l.cachedFolder(d, team, hidden)
@@ -98,8 +98,8 @@ func (l *loader) dropSyntax(files []string, topics []*declaration) {
 	}
 }
 
-// firstErrors returns up to maxTeamErrors errors. The errors without an address come first, because they are
-// what makes the team Broken.
+// firstErrors returns up to maxTeamErrors errors. General errors, which are not about one topic or principal, come
+// first, because they make the team Broken.
 func firstErrors(diags []diag.Diagnostic) []diag.Diagnostic {
 	var general, others []diag.Diagnostic
 	for _, d := range diags {
@@ -115,7 +115,7 @@ func firstErrors(diags []diag.Diagnostic) []diag.Diagnostic {
 
 // loaderFor returns the loader of a team's folder, which cannot use the hidden variables and locals.
 func (l *loader) loaderFor(team *Team, hidden map[string]bool) *loader {
-	own := *l
+	own := *l // Both loaders share the maps that are not replaced below, such as files.
 	own.team = team
 	own.Set = diag.Set{HasGeneralError: l.HasGeneralError}
 	own.budget = &budget.Budget{Left: budget.OfTeam}
@@ -135,7 +135,7 @@ func (l *loader) loaderFor(team *Team, hidden map[string]bool) *loader {
 // addTeamFiles reads the files in a team's folder, and returns their names.
 func (l *loader) addTeamFiles(team *Team) (names []string) {
 	l.checkTeamFolder(team.Folder())
-	const bytesPerFile = 200 // Each file counts for at least this size, which also limits the number of empty files.
+	const bytesPerFile = 200 // This is added to each file's size, so that the number of empty files is limited too.
 	size := 0
 	for _, name := range l.subfolders.Files {
 		if !strings.HasPrefix(name, team.Folder()) {
@@ -190,9 +190,8 @@ func (l *loader) checkTeamFolder(folder string) {
 		"It changes how git checks out files. Remove it, or move its lines to the top of the repository.")
 }
 
-// checkOwner reports whether a team can declare a topic, and adds an error if not. The error is not
-// attributed to the topic, because it must stop the plans of this team and not those of the topic's
-// owner.
+// checkOwner reports whether a team can declare a topic, and adds an error if not. The error must stop only the
+// plans of this team. If it were attributed to the topic, it would stop the plans of the topic's owner.
 func (l *loader) checkOwner(d *Desired, team *Team, t *declaration) bool {
 	if t.nameUnknown || team.OwnsTopic(t.name) {
 		return true

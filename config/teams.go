@@ -46,7 +46,8 @@ func (t *Team) owns(r state.Resource) bool {
 	name, isPrefix := r.Prefix()
 	matches := slices.ContainsFunc(t.Topics, func(glob string) bool {
 		// A prefix covers names with any ending, so the glob must allow any ending, too.
-		return wildcard.Match(glob, name) && (!isPrefix || strings.HasSuffix(glob, "*"))
+		allowsAnyEnding := strings.HasSuffix(glob, "*")
+		return wildcard.Match(glob, name) && (!isPrefix || allowsAnyEnding)
 	})
 	ownableKinds := []state.ResourceKind{state.OnTopic, state.OnGroup, state.OnTransactionalID}
 	return matches && slices.Contains(ownableKinds, r.Kind) && !t.reachesJournal(r)
@@ -104,8 +105,8 @@ func (d *Desired) ExpandTargets(targets []string) ([]string, error) {
 		if strings.HasPrefix(target, "principal.") {
 			expanded = append(expanded, "team.*."+target)
 		}
-		name, hasTeam := strings.CutPrefix(target, "team.")
-		isWholeTeam := hasTeam && !strings.Contains(name, ".") // unlike "team.a.principal.User:app"
+		name, hasTeamPrefix := strings.CutPrefix(target, "team.")
+		isWholeTeam := hasTeamPrefix && !strings.Contains(name, ".") // unlike "team.a.principal.User:app"
 		if !isWholeTeam {
 			expanded = append(expanded, target)
 			continue
@@ -114,7 +115,7 @@ func (d *Desired) ExpandTargets(targets []string) ([]string, error) {
 		if err != nil {
 			return nil, err
 		}
-		if team.Topics == nil {
+		if hasInvalidGlobs := team.Topics == nil; hasInvalidGlobs {
 			return nil, fmt.Errorf("the block of team %s has errors", phrase.Quote(name))
 		}
 		expanded = append(expanded, target, target+".principal.*")

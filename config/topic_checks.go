@@ -24,7 +24,8 @@ var topicChecks = []func(c *topicCheck){
 	(*topicCheck).checkLeaders,
 }
 
-// topicCheck holds one topic while it is checked, and collects the errors.
+// topicCheck holds one topic while it is checked, and collects the errors. The topic's Partitions and
+// ReplicationFactor are 0 if they are not declared, and most checks then skip them.
 type topicCheck struct {
 	*Topic
 	desired *Desired
@@ -48,7 +49,7 @@ func checkTopic(t *Topic, d *Desired) []diag.Diagnostic {
 }
 
 // rulesFor returns the configuration that a topic's block is checked against. For a git commit, the result has no
-// broker blocks. Otherwise, merging drain = true would cause an error in each topic that cannot leave that broker.
+// broker blocks. With them, a commit that drains a broker would cause an error in each topic that cannot leave it.
 // A merge leaves such topics in place instead. The planner still checks the topics that change.
 func (l *loader) rulesFor(d *Desired) *Desired {
 	if l.options.Commit == nil {
@@ -72,12 +73,12 @@ func (c *topicCheck) checkValues() {
 	// With min.insync.replicas above the replication factor, producers with
 	// acks=all cannot write.
 	rf := c.ReplicationFactor
-	if n, _ := strconv.Atoi(c.Config[state.MinISRConfig]); rf > 0 && n > rf {
+	if minISR, _ := strconv.Atoi(c.Config[state.MinISRConfig]); rf > 0 && minISR > rf {
 		c.fail("min_isr_above_replication_factor", "config."+state.MinISRConfig,
 			"min_insync_replicas is above replication_factor",
 			"Producers with acks=all would fail: min_insync_replicas is %d, but %s is only %d. "+
 				"Lower min_insync_replicas or raise replication_factor.",
-			n, c.cite("replication_factor"), rf)
+			minISR, c.cite("replication_factor"), rf)
 	}
 	declared := func(key string) (string, bool) {
 		value, ok := c.Config[key]
@@ -99,7 +100,7 @@ func (c *topicCheck) checkBrokers() {
 		c.fail("unknown_broker_class", "replicas.class", "Unknown broker_class "+phrase.Quote(class),
 			"%s", cmp.Or(phrase.DidYouMean(class, names), "Declare it: broker_class "+phrase.Quote(class)+" { … }"))
 	}
-	if c.allowed == nil {
+	if allowsAllBrokers := c.allowed == nil; allowsAllBrokers {
 		return
 	}
 	notDraining := slices.DeleteFunc(slices.Clone(c.allowed), c.desired.drains)

@@ -113,6 +113,7 @@ func (b *block) keyPlaces(e hclsyntax.Expression) map[string]hcl.Range {
 // warnings.
 func (b *block) configText(key string, v cty.Value, at hcl.Range) (text string, invalid bool) {
 	info, known := topicconfig.KnownKey(key)
+	// For an unknown key, topicconfig.Check searches for a similar one. That work counts against the loader's budget.
 	needsSuggestion := !known && !topicconfig.IsVendorKey(key)
 	if needsSuggestion && b.loader.budget.Spend(len(key)*budget.SuggestionCost) != nil {
 		return "", true
@@ -122,6 +123,7 @@ func (b *block) configText(key string, v cty.Value, at hcl.Range) (text string, 
 		text, err = topicconfig.InKafkaUnits(key, given)
 	}
 	if info.Type == state.TypeLong {
+		// Words from other tools, such as "forever", get advice in place of a parse error.
 		if hint := habits.Hint(habits.Value, given); hint != "" {
 			err = errors.New(hint)
 		}

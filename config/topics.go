@@ -71,9 +71,9 @@ func (l *loader) openTopic(in instance) *declaration {
 // d.Broken.
 func (l *loader) readTopics(d *Desired) {
 	all := l.readDeclarations(d)
-	hidden := l.credentialInputs()
+	hiddenFromTeams := l.credentialInputs()
 	for i := range d.Teams {
-		all = append(all, l.readTeamFolder(d, &d.Teams[i], hidden)...)
+		all = append(all, l.readTeamFolder(d, &d.Teams[i], hiddenFromTeams)...)
 	}
 	l.checkTopicNames(all, d)
 	for _, t := range all {
@@ -104,8 +104,8 @@ func (l *loader) readTopic(t *declaration, d *Desired) {
 	if l.budget.Spend(comparisonCost(&own.Settings)) != nil {
 		own = &layer{} // The lists are too long to check. The exhausted budget is reported later.
 	}
-	matches := d.patternsOf(t.name)
-	defaults := matches.overlayOn(l.defaults.Settings)
+	namedDefaults := d.patternsOf(t.name)
+	defaults := namedDefaults.overlayOn(l.defaults.Settings)
 
 	topic := overlay(inheritedBy(t.name, defaults), own)
 	topic.Name = t.name
@@ -113,7 +113,8 @@ func (l *loader) readTopic(t *declaration, d *Desired) {
 	t.topic = &topic
 
 	errs := checkTopic(&topic, l.rulesFor(d))
-	for _, c := range matches.conflicts() {
+	for _, c := range namedDefaults.conflicts() {
+		// Two defaults blocks can disagree about an attribute, as long as the topic does not inherit it.
 		if !own.hides(c.path) {
 			errs = append(errs, c.diagnostic(t.name))
 		}
@@ -125,7 +126,7 @@ func (l *loader) readTopic(t *declaration, d *Desired) {
 		l.add(problem.About(t.name))
 	}
 	inheritsError := l.defaults.passesErrorTo(&topic) ||
-		matches.passesErrorTo(&topic) ||
+		namedDefaults.passesErrorTo(&topic) ||
 		d.isBrokenClass(topic.Replicas.Class)
 	t.broken = *t.block.failed || len(errs) > 0 || inheritsError
 }
@@ -152,7 +153,7 @@ func CheckTopicName(name string) error {
 // journal's topic. Kafka also refuses two names that differ only in '.' and '_', because their metrics would
 // collide.
 //
-// These errors are not charged to the top folder's budget, since a team could otherwise exhaust that budget.
+// It reports with l.Set.Add, because l.add charges the top folder's budget, which a team could then exhaust.
 func (l *loader) checkTopicNames(all []*declaration, d *Desired) {
 	j := d.Journal
 	byName := map[string]*declaration{}
@@ -180,7 +181,7 @@ func (l *loader) checkTopicNames(all []*declaration, d *Desired) {
 		}
 		byName[t.name] = t
 		if t.absent != nil {
-			continue
+			continue // An absent topic is never created, so Kafka cannot refuse its name.
 		}
 		metricName := strings.ReplaceAll(t.name, ".", "_")
 		if first := byMetricName[metricName]; first != nil {

@@ -16,8 +16,8 @@ import (
 	"ballast/internal/phrase"
 )
 
-// UnusedEdits warns of the values that a pull request writes into an existing block, although each cluster
-// of that block overrides them. Without the warning, all reviews would say only that nothing changes.
+// UnusedEdits warns if a pull request edits a value in an existing block, but every cluster of that block overrides
+// the value in an "on" block. Without the warning, each cluster's review would say only that nothing changes.
 // head.Desired must not be nil.
 func UnusedEdits(base, head *Loaded) (warnings []diag.Diagnostic) {
 	for _, file := range head.Desired.Files {

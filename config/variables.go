@@ -129,7 +129,7 @@ func (l *loader) evaluateVariable(v *variable) {
 		v.value = l.evaluateInput(v, v.input, defaultValue)
 	case v.defaultExpr != nil:
 		v.value = defaultValue
-	case !v.failed:
+	case !v.failed: // A block that already has an error gets no second one.
 		l.add(v.missing())
 	}
 }
@@ -160,14 +160,15 @@ func (l *loader) isOutsideOfCommit(v *variable) bool {
 // evaluateForClusterBlock sets v.value for a variable whose value is not in the commit. Only the cluster block
 // sees such a value, so it is an error to give a value that no cluster block uses.
 func (l *loader) evaluateForClusterBlock(v *variable) {
+	// The value can differ between jobs, so it must not use up the evaluation budget of the commit.
 	restoreBudget := l.budget.SetAside()
 	defer restoreBudget()
-	isUsed := slices.ContainsFunc(l.blocks["cluster"], v.isUsedBy)
+	isUsedByCluster := slices.ContainsFunc(l.blocks["cluster"], v.isUsedBy)
 	canStayUnknown := v.input == nil && l.options.Offline // Nothing connects, so a missing value is no error.
 	switch {
-	case v.input != nil && !isUsed:
+	case v.input != nil && !isUsedByCluster:
 		l.add(outsideOfCommit(v, v.at))
-	case isUsed && !canStayUnknown:
+	case isUsedByCluster && !canStayUnknown:
 		l.evaluateVariable(v)
 	}
 }
@@ -186,7 +187,7 @@ func outsideOfCommit(v *variable, at hcl.Range) diag.Diagnostic {
 
 // checkInCommit reports whether a block other than cluster can use a variable, and adds a diagnostic if the
 // variable's value is not in the commit. In a team's folder, a variable with a default causes only a warning.
-// Otherwise, the flags of a job could decide whether the team is Broken.
+// Otherwise, the flags of a job could decide whether the team's folder has errors.
 func (l *loader) checkInCommit(v *variable, at hcl.Range) bool {
 	if !l.isOutsideOfCommit(v) {
 		return true
@@ -316,7 +317,9 @@ func (l *loader) readVarFile(path string) []*hclsyntax.Attribute {
 
 // reportUndeclared reports a value for a variable that has no block.
 func (l *loader) reportUndeclared(severity diag.Severity, name string, at hcl.Range) {
-	if !l.isIncomplete && l.skippedVariables[name] == nil {
+	// The block can be in a file that could not be parsed, or can have been skipped as unused.
+	mayBeDeclared := l.isIncomplete || l.skippedVariables[name] != nil
+	if !mayBeDeclared {
 		suggestion := phrase.DidYouMean(name, slices.Sorted(maps.Keys(l.variables)))
 		detail := cmp.Or(suggestion, "A value was passed for this variable, but no variable block declares it.")
 		l.add(diag.New(severity, "undeclared_variable", "Undeclared variable "+phrase.Quote(name), detail, at))

@@ -34,7 +34,8 @@ func (l *loader) readIgnoredWarnings() IgnoredWarnings {
 		code := syntax.Labels[0]
 		var topics []string
 		read(b, "topics", &topics, asTopicGlobs)
-		if l.options.EarlierThan == nil { // An old commit can use the codes of an older ballast, and cannot be edited.
+		isOldCommit := l.options.EarlierThan != nil
+		if !isOldCommit { // An old commit can use the codes of an older ballast, and cannot be edited.
 			checkIgnoredCode(b, code, syntax.LabelRanges[0])
 		}
 		matchesNothing := b.isSet("topics") && len(topics) == 0

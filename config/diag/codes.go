@@ -14,8 +14,9 @@ type Code struct {
 	Off Switch
 	// Needs are the facts that ballast must read to detect the finding and to describe it fully.
 	Needs Facts
-	// Plural completes the sentence "3 more topics …", as in "will span fewer racks". With it, Group can join findings
-	// whose texts have different numbers. Leave it "" if the reader needs each topic's numbers to judge the problem.
+	// Plural completes the sentence "3 more topics …", as in "will span fewer racks". If Plural is set, the function
+	// Group can join findings whose texts have different numbers.
+	// Leave it "" if the reader needs each topic's numbers to judge the problem.
 	Plural string
 }
 
@@ -46,7 +47,7 @@ const (
 	ByTopic                  // The finding can be turned off for all topics, or for some.
 )
 
-// Facts is a set of the parts of a cluster that are costly to read, so that commands read them only on demand.
+// Facts is a set of the parts of a cluster that are costly to read. Commands read these parts only on demand.
 type Facts uint
 
 // The facts that findings can need.
@@ -216,7 +217,7 @@ var codesByName = func() map[string]Code {
 // mistake in a file.
 func Lookup(name string) Code { return codesByName[name] }
 
-// WarningCodes returns the names of the codes that policies and ignore_warning blocks can name, sorted.
+// WarningCodes returns the sorted codes that policies and ignore_warning blocks can refer to.
 func WarningCodes() []string {
 	isOfMerge := func(name string) bool { return Lookup(name).Kind == OfMerge }
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(codesByName)), isOfMerge)

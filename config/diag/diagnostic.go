@@ -78,7 +78,7 @@ type Diagnostic struct {
 
 	// At is the part of the line to mark, if that is known.
 	At hcl.Range `json:"-"`
-	// Expression is nil, or the expression that failed. Its variables are shown with their values in Ctx.
+	// Expression is nil, or the expression that failed. Ctx has the values to show for its variables.
 	Expression hcl.Expression   `json:"-"`
 	Ctx        *hcl.EvalContext `json:"-"`
 }
@@ -98,13 +98,13 @@ func (d Diagnostic) FullDetail() string { return Text(d.Detail, d.Remedies) }
 // diagnosticFields is a Diagnostic without its JSON methods.
 type diagnosticFields Diagnostic
 
-// MarshalJSON writes FullDetail as the detail, so that a program which shows only that field omits no advice.
+// MarshalJSON writes FullDetail as the detail, so that a program that reads only "detail" also gets the remedies.
 func (d Diagnostic) MarshalJSON() ([]byte, error) {
 	d.Detail = d.FullDetail()
 	return json.Marshal(diagnosticFields(d))
 }
 
-// UnmarshalJSON is the reverse of MarshalJSON.
+// UnmarshalJSON is the reverse of MarshalJSON: it removes the text of the Remedies from the end of the Detail.
 func (d *Diagnostic) UnmarshalJSON(text []byte) error {
 	err := json.Unmarshal(text, (*diagnosticFields)(d))
 	if len(d.Remedies) > 0 {
@@ -211,7 +211,8 @@ func (s *Set) Sorted() []Diagnostic {
 	return s.All
 }
 
-// Topics returns the names of the topics for which policies see the diagnostic: SharedBy, or else Topic.
+// Topics returns the topics that the diagnostic is about: SharedBy, or else Topic, even if that is "".
+// Policies see the diagnostic for each of these topics.
 func (d Diagnostic) Topics() []string {
 	if len(d.SharedBy) > 0 {
 		return d.SharedBy

@@ -28,7 +28,7 @@ type Similar struct {
 // Group joins diagnostics that differ only in the name of their topic. It also joins these, although their
 // texts differ:
 //   - warnings whose Code has a Plural,
-//   - warnings of the kind Clients that come from the same source line, and can be turned off,
+//   - warnings about clients (the kind Clients) that come from the same source line, and can be turned off,
 //   - errors with the same code, if they have more than maxDifferentErrors different texts.
 //
 // Groups are in the order of their first members.
@@ -98,7 +98,8 @@ func (k groupKey) minTopics() int {
 	return minTopicsInGroup
 }
 
-// groupKeys returns a function that gives the key of each of the diagnostics.
+// groupKeys returns a function that gives the key of each of the diagnostics. That is its looseKey if another
+// diagnostic shares that key, and otherwise its exactKey. Errors keep their exactKey if they are few enough to show.
 func groupKeys(all []Diagnostic) func(Diagnostic) groupKey {
 	joinsLoosely := map[groupKey]bool{}
 	for _, alike := range lists.GroupBy(all, looseKey) {

@@ -13,8 +13,8 @@ import (
 // "start broker 3", is plain text. Only a view turns a remedy into text. Before that, workflow.Invocation.Complete
 // adapts the remedy to the situation, for example by adding flags to its command.
 //
-// Each Remedy in the code that changes something needs a case in cmd/ballast/remedy_cases_test.go, which provokes the
-// problem, follows the printed remedy, and checks that the problem is gone. The tests fail without one.
+// Each Remedy in the code that changes something needs a case in cmd/ballast/remedy_cases_test.go, or the tests fail.
+// The case provokes the problem, follows the printed remedy, and checks that the problem is gone.
 type Remedy struct {
 	// Purpose begins the sentence, such as "If it never comes back". It must be a string literal, by which the tests
 	// find the remedy.
@@ -29,7 +29,7 @@ type Remedy struct {
 	Input string `json:"input,omitempty"`
 	// Continues is true if Command continues the journal's unfinished plan. A command with -resume need not set it.
 	Continues bool `json:"-"`
-	// Repairs is true if Command has a -target, and rebuilds lost replicas. Only such a remedy is too urgent to wait
+	// Repairs is true if Command rebuilds lost replicas and has a -target. Only such a remedy is too urgent to wait
 	// for a pause, the lock or the journal.
 	Repairs bool `json:"repairs,omitempty"`
 

@@ -13,7 +13,7 @@ const (
 	Name Kind = iota
 	// Value is a duration or a size in a config.
 	Value
-	// Flag is the name of a flag without its dashes, or a command and such a name, as in "apply json".
+	// Flag is the name of a flag without its dashes. The command can come first: "apply json" is `apply -json`.
 	Flag
 	// Command is the name of a command.
 	Command

@@ -63,7 +63,7 @@ var (
 	mapAsBlock      = regexp.MustCompile(`\b(config|per_rack|pin)\s*\{`)
 )
 
-// correction returns the right form of a common mistake that causes a syntax error in a line, or "".
+// correction returns advice on how to fix the syntax error in a line. It returns "" unless the mistake is a common one.
 func (f *File) correction(line int) string {
 	if line < 1 || line > len(f.lineStarts) {
 		return ""
@@ -72,7 +72,8 @@ func (f *File) correction(line int) string {
 	m := unquotedLabel.FindSubmatch(f.line(line))
 	lacksQuotes := m != nil && !identifierLabel.Match(m[0])
 	if lacksQuotes && f.isPrintable(line) {
-		return fmt.Sprintf("Put the label in double quotes: %s %q {", m[1], m[2])
+		blockType, label := m[1], m[2]
+		return fmt.Sprintf("Put the label in double quotes: %s %q {", blockType, label)
 	}
 	// The parser reports a missing equals sign only when it reaches a key of the map, so search a few lines back.
 	const searchedLines = 5

@@ -45,6 +45,7 @@ func CheckLimits(name string, src []byte) *diag.Diagnostic {
 	for _, t := range tokens {
 		switch t.Type {
 		case hclsyntax.TokenNumberLit, hclsyntax.TokenQuotedLit, hclsyntax.TokenStringLit:
+			// Strings are checked too, because hcl can convert one such as "1e999999" to a number.
 			if budget.CheckText(string(t.Bytes)) != nil {
 				return refuse("number_too_large", "Number too large",
 					fmt.Sprintf("A number can have %d digits and an exponent of %d.", budget.MaxDigits, budget.MaxDigits), t.Range)
@@ -93,7 +94,7 @@ func (n *nesting) add(t hclsyntax.TokenType) {
 	case hclsyntax.TokenCBrace, hclsyntax.TokenCBrack, hclsyntax.TokenCParen,
 		hclsyntax.TokenCQuote, hclsyntax.TokenCHeredoc, hclsyntax.TokenTemplateSeqEnd:
 		if last := len(n.outer) - 1; last >= 0 {
-			n.depth -= n.innermost.operators + 1
+			n.depth -= n.innermost.operators + 1 // The bracket itself is one level too.
 			n.innermost = n.outer[last]
 			n.outer = n.outer[:last]
 		}

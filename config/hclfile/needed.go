@@ -18,7 +18,11 @@ import (
 
 // CouldBeOneOf reports whether a word is one of the block types in kinds, or looks like a typo of one.
 func CouldBeOneOf(kinds []string, word string) bool {
-	return slices.Contains(kinds, word) || (schema.ByPath[word] == nil && phrase.Nearest(word, kinds) != "")
+	if slices.Contains(kinds, word) {
+		return true
+	}
+	isOtherBlockType := schema.ByPath[word] != nil
+	return !isOtherBlockType && phrase.Nearest(word, kinds) != ""
 }
 
 // NameSet is a set of variables and locals, as "var.NAME" and "local.NAME". The key "var." stands for all
@@ -32,7 +36,7 @@ func (s NameSet) Has(object, name string) bool { return s[object+"."+name] || s[
 // through other variables and locals.
 func UsedNames(blocks []*hclsyntax.Block, kinds []string) NameSet {
 	used := NameSet{}
-	note := func(node hclsyntax.Node) hcl.Diagnostics {
+	addReferences := func(node hclsyntax.Node) hcl.Diagnostics {
 		if a, ok := node.(*hclsyntax.Attribute); ok {
 			for _, t := range a.Expr.Variables() {
 				used[t.RootName()+"."+ReferencedName(t)] = true
@@ -45,11 +49,11 @@ func UsedNames(blocks []*hclsyntax.Block, kinds []string) NameSet {
 		for _, b := range blocks {
 			isUsedVariable := b.Type == "variable" && len(b.Labels) == 1 && used.Has("var", b.Labels[0])
 			if slices.Contains(kinds, b.Type) || isUsedVariable {
-				_ = hclsyntax.VisitAll(b.Body, note)
+				_ = hclsyntax.VisitAll(b.Body, addReferences)
 			}
 			for name, a := range b.Body.Attributes {
 				if b.Type == "locals" && used.Has("local", name) {
-					_ = note(a)
+					_ = addReferences(a)
 				}
 			}
 		}
@@ -68,7 +72,10 @@ var (
 // are valid. If an invalid part could contain a block of one of the given kinds, it changes
 // nothing, so that the errors are still reported.
 func (f *File) RecoverBlocks(kinds []string) {
-	isNeeded := func(header [][]byte) bool { return CouldBeOneOf(kinds, string(header[1])) }
+	isNeeded := func(header [][]byte) bool {
+		blockType := string(header[1])
+		return CouldBeOneOf(kinds, blockType)
+	}
 	hasNeededBlock := func(text []byte) bool {
 		return slices.ContainsFunc(blockHeader.FindAllSubmatch(text, -1), isNeeded)
 	}

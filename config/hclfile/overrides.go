@@ -42,7 +42,7 @@ func StatedValues(b *hclsyntax.Block) map[string]hclsyntax.Expression {
 	return values
 }
 
-// Overrides returns the StatedValues of each inner block on "CLUSTER" { … }, by cluster.
+// Overrides returns the StatedValues of each `on "CLUSTER" { … }` block inside b, by cluster.
 func Overrides(b *hclsyntax.Block) map[string]map[string]hclsyntax.Expression {
 	overrides := map[string]map[string]hclsyntax.Expression{}
 	for _, inner := range b.Body.Blocks {

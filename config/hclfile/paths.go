@@ -71,7 +71,7 @@ func (d Disk) ReadFile(name string) ([]byte, error) { return os.ReadFile(d.path(
 func (d Disk) ReadLink(name string) (string, error) { return os.Readlink(d.path(name)) }
 
 // ReadWithin reads a file that must be within a folder of the configuration. The folder is
-// "teams/NAME/", or "" for the whole directory. Any other file is an error, because a configuration
+// "teams/NAME/", or "" for the whole directory. A file outside of it is an error, because a configuration
 // can come from a stranger. An absolute path is also an error, because the configuration could then
 // differ from machine to machine.
 func ReadWithin(dir Dir, folder, name string) ([]byte, error) {
@@ -167,7 +167,7 @@ func outsideError(folder, name string) error {
 
 // isVisibleWithin reports whether a cleaned path is inside a folder and has no hidden part. Hidden files are
 // refused because .git/config can hold credentials. A name that begins with two dots is allowed, because
-// Kubernetes mounts files through such names.
+// Kubernetes mounts files through names such as "..data". filepath.IsLocal still refuses "..".
 func isVisibleWithin(folder, name string) bool {
 	isHidden := func(part string) bool { return strings.HasPrefix(part, ".") && !strings.HasPrefix(part, "..") }
 	hasHiddenPart := slices.ContainsFunc(strings.Split(name, "/"), isHidden)
@@ -192,7 +192,8 @@ const lfsPointer = "version https://git-lfs.github.com/spec/"
 
 // readText reads a file unless it is very large. It removes the byte order mark that some editors write.
 func readText(name string, size int64, read func() ([]byte, error)) ([]byte, error) {
-	if size > MaxFileBytes+16 { // The margin allows for a byte order mark. CheckLimits applies the exact limit.
+	const marginForByteOrderMark = 16 // CheckLimits applies the exact limit.
+	if size > MaxFileBytes+marginForByteOrderMark {
 		return nil, fmt.Errorf("%s has %d bytes; the limit is %d", phrase.Quote(name), size, MaxFileBytes)
 	}
 	src, err := read()
@@ -243,7 +244,7 @@ const TeamsFolder = "teams/"
 // Subfolders lists the content of a configuration's subfolders. Paths are relative to its
 // directory, with slashes.
 type Subfolders struct {
-	// Files has the *.hcl files.
+	// Files has the *.hcl files, except those in the top folder.
 	Files []string
 	// Misnamed has the files whose extension is easily taken for .hcl, including those in the top folder.
 	Misnamed []string

@@ -29,7 +29,7 @@ func Print(w io.Writer, diags []diag.Diagnostic, files map[string]*File, o Print
 	parsed := maps.Clone(files)
 	for _, d := range diags {
 		if f := parsed[d.File]; f != nil && f.isDropped {
-			parsed[d.File] = Parse(f.Name, f.Src)
+			parsed[d.File] = Parse(f.Name, f.Src) // DropBody has discarded the syntax tree, which names the blocks.
 		}
 		printDiagnostic(out, d, parsed[d.File], o)
 	}
@@ -47,13 +47,13 @@ func printDiagnostic(out io.Writer, d diag.Diagnostic, f *File, o PrintOptions) 
 	printHeadline(out, d, o)
 	switch {
 	case d.File != "" && d.Line > 0:
-		context := f.describeBlockAt(d.Line)
+		inBlock := f.describeBlockAt(d.Line)
 		// The block's label is not the topic's name if the block has for_each or is a defaults block.
 		quotedTopic := phrase.QuoteShort(d.Topic, maxShownLabel)
-		if d.Topic != "" && !strings.Contains(context, quotedTopic) {
-			context += ", for topic " + quotedTopic
+		if d.Topic != "" && !strings.Contains(inBlock, quotedTopic) {
+			inBlock += ", for topic " + quotedTopic
 		}
-		fmt.Fprintf(out, "\n  on %s line %d%s", phrase.OneLine(d.File), d.Line, context)
+		fmt.Fprintf(out, "\n  on %s line %d%s", phrase.OneLine(d.File), d.Line, inBlock)
 		if f.isPrintable(d.Line) {
 			fmt.Fprintln(out, ":")
 			printSource(out, d, f, o)
@@ -137,7 +137,8 @@ func printSource(out io.Writer, d diag.Diagnostic, f *File, o PrintOptions) {
 	}
 	// The text before the mark gets at most half of the columns, so that the mark is always visible.
 	if width := runewidth.StringWidth(before); width > columns/2 {
-		before = runewidth.TruncateLeft(before, width-columns/2, "…")
+		excess := width - columns/2
+		before = runewidth.TruncateLeft(before, excess, "…")
 	}
 	marked = runewidth.Truncate(marked, columns-runewidth.StringWidth(before), "…")
 	after = runewidth.Truncate(after, max(0, columns-runewidth.StringWidth(before+marked)), "…")

@@ -38,6 +38,8 @@ func (x *TopicIndex) Filter(src []byte, keep func(topic string) bool) (filtered 
 	return filtered
 }
 
+// topicOf returns the topic that a piece of text declares. It returns "" unless the text is a single topic block
+// whose label is the topic's name.
 func (x *TopicIndex) topicOf(part []byte) (topic string, parses bool) {
 	if topic, isKnown := x.topics[string(part)]; isKnown {
 		return topic, true

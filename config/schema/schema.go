@@ -155,7 +155,7 @@ func valueBlocks() (blocks []BlockSchema) {
 		} else {
 			b.Optional = append(b.Optional, lists.Map(kind.Keys, func(k state.ValueKey) string { return k.Name })...)
 		}
-		if kind.IsInherited() {
+		if kind.IsInherited() { // Topics inherit these values, so a change such as a shorter retention can delete records.
 			b.Optional = append(b.Optional, "allow_data_loss")
 		}
 		blocks = append(blocks, b)
@@ -176,7 +176,7 @@ var (
 
 var topicAttributes = append([]string{"allow_data_loss"}, sharedAttributes...)
 
-// withOnBlock returns the inner blocks of a topic or defaults block, followed by its "on" block. That block can
+// withOnBlock returns the inner blocks of a topic or defaults block, followed by its "on" block. The "on" block can
 // override the same attributes and inner blocks for one cluster.
 func withOnBlock(attributes []string, blocks []BlockSchema) []BlockSchema {
 	on := BlockSchema{Name: "on", Labels: []string{"cluster"}, Optional: attributes, Blocks: blocks}
@@ -233,7 +233,7 @@ func (b BlockSchema) forHCL() *hcl.BodySchema {
 	return body
 }
 
-// HasName reports whether the block at a path can contain an attribute or a block.
+// HasName reports whether the block at a path can contain an attribute or an inner block with the given name.
 func HasName(path, name string) bool {
 	body := ByPath[path]
 	if body == nil {

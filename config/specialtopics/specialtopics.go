@@ -13,7 +13,7 @@ type Kind struct {
 	// Globs match the usual names of such topics.
 	Globs []string
 
-	// MorePartitions says in a sentence what breaks if the topic gets more partitions. It is "" if nothing is known to.
+	// MorePartitions says in a sentence what breaks if the topic gets more partitions. It is "" if no harm is known.
 	MorePartitions string
 	// LostRecords is like MorePartitions, for a topic that is deleted or loses records.
 	LostRecords string
@@ -97,7 +97,8 @@ var specialTopics = []Kind{
 const streamsPartitions = "A Kafka Streams application stops " +
 	"if an internal topic has a different number of partitions than it expects."
 
-// connectGlobs returns the usual names of a topic of Kafka Connect or MirrorMaker 2.
+// connectGlobs returns the usual names of a topic of Kafka Connect or MirrorMaker 2. The variant is another
+// spelling of the suffix, such as "config" for "configs". MirrorMaker 2 uses only the suffix.
 func connectGlobs(suffix, variant string) []string {
 	globs := []string{"mm2-" + suffix + ".*.internal"}
 	for _, prefix := range []string{"*connect-*", "*connect_*", "*connect.*"} {

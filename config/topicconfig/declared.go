@@ -104,16 +104,18 @@ func SuggestKey(key string) string {
 		return ""
 	}
 	key = strings.ToLower(strings.NewReplacer("_", ".", "-", ".").Replace(key))
-	inUnits := key // For retention.hours, this becomes retention.ms.
+	withKafkaUnit := key // For retention.hours, this becomes retention.ms.
 	if dot := strings.LastIndexByte(key, '.'); dot > 0 {
 		stem, suffix := key[:dot], key[dot+1:]
 		if unit, isKnown := unitSuffixes[suffix]; isKnown {
-			inUnits = stem + "." + unit
+			withKafkaUnit = stem + "." + unit
 		}
 	}
-	for _, k := range []string{key, inUnits, strings.TrimPrefix(key, "log."), strings.TrimPrefix(inUnits, "log.")} {
+	// Many broker configs are named like a topic config with the prefix "log.".
+	guesses := []string{key, withKafkaUnit, strings.TrimPrefix(key, "log."), strings.TrimPrefix(withKafkaUnit, "log.")}
+	for _, guess := range guesses {
 		for _, known := range state.TopicConfigs {
-			if known.Name == k || known.Broker == k {
+			if known.Name == guess || known.Broker == guess {
 				return known.Name
 			}
 		}
@@ -121,6 +123,7 @@ func SuggestKey(key string) string {
 	return phrase.Nearest(key, KnownKeys())
 }
 
+// quantityPattern matches values that look like a number with a unit, such as "7d".
 var quantityPattern = regexp.MustCompile(`^[0-9].*[A-Za-z]$`)
 
 // InKafkaUnits converts a size or a duration, such as "7d", to the number that Kafka expects. It does so only
@@ -128,8 +131,8 @@ var quantityPattern = regexp.MustCompile(`^[0-9].*[A-Za-z]$`)
 // has an invalid number or unit.
 func InKafkaUnits(key, value string) (string, error) {
 	t := kafkaKeys[key].Type
-	isWholeNumber := t == state.TypeInt || t == state.TypeLong
-	if !isWholeNumber || !quantityPattern.MatchString(value) {
+	isInteger := t == state.TypeInt || t == state.TypeLong
+	if !isInteger || !quantityPattern.MatchString(value) {
 		return value, nil
 	}
 	switch {

@@ -58,11 +58,12 @@ func checkValid(key state.TopicConfig, value string) error {
 		}
 	}
 	hasRange := valid.Min != valid.Max
-	isException := value == valid.Also
-	if !hasRange || isException {
+	isValidOutsideRange := value == valid.Also
+	if !hasRange || isValidOutsideRange {
 		return nil
 	}
 	n, err := strconv.ParseFloat(value, 64)
+	// Kafka 4.0 raised some minimums. The check accepts the old minimum, but the error suggests the new one.
 	minOfAnyRelease := cmp.Or(valid.MinBefore4, valid.Min)
 	outOfRange := err != nil || n < minOfAnyRelease || n > valid.Max
 	if !outOfRange {
@@ -208,7 +209,7 @@ func IntValue(s string) int {
 
 // IsForeignKey reports whether another tool owns a config key, so that a plan keeps an override
 // that is not declared. That is true for the lists of throttled replicas, for the configs of
-// vendors, and for keys that match one of the given globs.
+// vendors, and for keys that match one of the globs in ignored.
 func IsForeignKey(key string, ignored []string) bool {
 	return IsThrottleKey(key) || IsVendorKey(key) || wildcard.MatchAny(ignored, key)
 }

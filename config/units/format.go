@@ -26,6 +26,8 @@ type unit struct {
 	size int64
 }
 
+// format writes n in the largest unit that divides it. If that is the base unit, a number of at least minBare stays
+// bare, which means without a unit. With a minBare of 1000, 999 bytes are "999B", and 1001 bytes are "1001".
 func format(n, minBare int64, largestFirst []unit) string {
 	for _, u := range largestFirst {
 		var fits bool

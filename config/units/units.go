@@ -47,9 +47,10 @@ func ParseDuration(s string) (time.Duration, error) {
 	rest := s
 	days := time.Duration(0)
 	if m := daysPattern.FindStringSubmatch(s); m != nil {
-		n, _ := strconv.Atoi(m[1])
+		dayCount, afterDays := m[1], m[2]
+		n, _ := strconv.Atoi(dayCount)
 		days = time.Duration(n) * 24 * time.Hour
-		rest = cmp.Or(m[2], "0")
+		rest = cmp.Or(afterDays, "0")
 	}
 	d, err := time.ParseDuration(rest)
 	overflows := days+d < 0

@@ -108,8 +108,8 @@ func (b *Budget) Evaluate(e hclsyntax.Expression, ctx *hcl.EvalContext) (cty.Val
 		return cty.DynamicVal, nil
 	}
 	v, diags := e.Value(ctx)
-	// A computed string can later be converted to a number, so it is checked like a literal. A reference such as
-	// local.x computes no new string.
+	// A computed string such as "1e999999" could later be converted to a huge number, so CheckText refuses it.
+	// A reference such as local.x computes no new string.
 	if _, isReference := e.(*hclsyntax.ScopeTraversalExpr); !isReference && b.Err == nil {
 		b.Err = CheckText(TextOf(v))
 	}

@@ -19,8 +19,11 @@ type meteredExpr struct {
 // Value implements hcl.Expression.
 func (e meteredExpr) Value(ctx *hcl.EvalContext) (cty.Value, hcl.Diagnostics) {
 	v, diags := e.budget.Evaluate(e.Expression, ctx)
-	if e.isBranch && e.budget.Spend(UnificationCost(v)) != nil {
-		return cty.DynamicVal, nil
+	if !e.isBranch {
+		return v, diags
+	}
+	if err := e.budget.Spend(UnificationCost(v)); err != nil {
+		return cty.DynamicVal, nil // The error stays in Budget.Err, and is reported from there.
 	}
 	return v, diags
 }

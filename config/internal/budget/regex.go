@@ -42,8 +42,10 @@ const (
 )
 
 var (
+	// ignoresCase finds the flag i, as in (?i) or (?si:x).
 	ignoresCase = regexp.MustCompile(`\(\?[a-zA-Z]*i`)
-	wideRange   = regexp.MustCompile(`-(\\x\{|[^\x00-\x7f])`)
+	// nonASCIIRange finds the end of a range such as a-é or a-\x{10FFFF}.
+	nonASCIIRange = regexp.MustCompile(`-(\\x\{|[^\x00-\x7f])`)
 )
 
 // SpendOnRegex charges the cost of a call to the budget. To estimate it, SpendOnRegex itself parses the
@@ -88,7 +90,7 @@ func parsingCost(pattern string) int {
 	unicodeClasses := strings.Count(pattern, `\p`) + strings.Count(pattern, `\P`)
 	cost := regexCallCost + len(pattern)*instructionCost + unicodeClasses*unicodeClassCost
 	if ignoresCase.MatchString(pattern) {
-		cost += len(wideRange.FindAllStringIndex(pattern, -1)) * foldedRangeCost
+		cost += len(nonASCIIRange.FindAllStringIndex(pattern, -1)) * foldedRangeCost
 	}
 	return cost
 }

@@ -14,7 +14,7 @@ import (
 
 // valueSize adds up the cost of a value.
 type valueSize struct {
-	// slack is as in Budget.Slack.
+	// slack is how much cost can exceed maxValueCost.
 	slack int
 	// cost is the size of the value, which maxValueCost limits.
 	cost int
@@ -40,7 +40,7 @@ func (s *valueSize) add(v cty.Value, depth int) error {
 		n := v.AsBigFloat()
 		binaryExponent := n.MantExp(nil)
 		isHuge := binaryExponent > 64
-		if !n.IsInt() || isHuge {
+		if !n.IsInt() || isHuge { // cty compares such numbers digit by digit.
 			absoluteExponent := max(binaryExponent, -binaryExponent)
 			s.conversion += fractionCost + 2*absoluteExponent
 		}
