@@ -31,12 +31,15 @@ func planAccess(d *config.Desired, s *state.Snapshot, p *plans.Plan, r *diagnost
 		r.fail(code, "", compared[0].Block.Source, summary, advice)
 		return
 	}
-	own := live.OwnPrincipals()
+	// live.Reader has the principals that ballast's credentials usually map to. If none of them can change ACLs,
+	// possiblyOwn also has every principal that can.
+	possiblyOwn := live.OwnPrincipals()
 	for _, a := range compared {
 		address, at := plans.AccessAddress(a.Grantee), a.Block.Source
 		change := plans.AccessChange{Grantee: a.Grantee, Source: at, Grants: a.Missing(), Revocations: a.Surplus()}
+		isInTeamFolder := a.Block.Folder != ""
 		switch {
-		case a.Block.Folder != "" && slices.Contains(own, a.Principal):
+		case isInTeamFolder && slices.Contains(possiblyOwn, a.Principal):
 			r.failAbout(address, "not_allowed_in_team", at,
 				fmt.Sprintf("A team cannot declare principal %q", a.Principal),
 				"It is ballast's own, or can change ACLs as ballast does. "+
@@ -98,7 +101,7 @@ func undeclaredAccess(d *config.Desired, changes []plans.AccessChange) string {
 // accessInScope returns the declared and the live ACLs that a plan with a scope compares, grouped by grantee.
 func accessInScope(d *config.Desired, s *state.Snapshot, scope plans.Scope) []*config.Access {
 	all := slices.DeleteFunc(d.Access(s.ACLs()), func(a *config.Access) bool { return a.Broken })
-	if !scope.ByKeys {
+	if isMerge := scope.ByKeys; !isMerge {
 		return slices.DeleteFunc(all, func(a *config.Access) bool { return !scope.Has(plans.AccessAddress(a.Grantee)) })
 	}
 	isOutside := func(acl state.ACL) bool {

@@ -37,7 +37,8 @@ func shownMeasure(m placement.Measure) plans.Measure {
 
 // balanceCanMove reports whether the balance block can move a topic.
 func balanceCanMove(d *config.Desired, t *topicModel) bool {
-	if d.Balance == nil || !t.planned() || t.want == nil || t.isJournal {
+	hasRules := t.want != nil // They come from the topic's block, or are those for undeclared topics.
+	if d.Balance == nil || !t.planned() || !hasRules || t.isJournal {
 		return false
 	}
 	// The role alone is not enough: a topic outside of the scope can have a block, but never has roleDeclared.
@@ -77,7 +78,7 @@ func balanceGoal(c *clusterModel, shortfall *findings.Balance) *placement.Balanc
 	if block.Uses(config.ByDisk) {
 		shortfall.UnknownCapacity = unknownCapacities(c)
 	}
-	// Network has two measures, and only the first one with unknown rates is recorded.
+	// ByNetwork stands for both NetworkIn and NetworkOut. If both have unknown rates, shortfall lists only the first.
 	recorded := map[config.Measure]bool{}
 	for _, m := range measures {
 		lacksCapacities := m.declared == config.ByDisk && len(shortfall.UnknownCapacity) > 0
@@ -163,6 +164,7 @@ func addObstacles(c *clusterModel, topics []*topicModel, result *placement.Balan
 	if result == nil {
 		return
 	}
+	// The balance pauses for brokers that are down or still catching up. So those that are alive are catching up.
 	awaited := c.ids(result.PausedFor)
 	shortfall.Refilling = c.alive(awaited)
 	shortfall.Down = state.Without(awaited, shortfall.Refilling)

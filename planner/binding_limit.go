@@ -23,8 +23,9 @@ func bindingLimit(p *plans.Plan, sim *simulation) plans.Limit {
 	if overhead := float64(len(sim.moves)) / movesPerSecond; overhead > max(seconds, negligibleSeconds) {
 		limit, seconds = plans.LimitController, overhead
 	}
-	explainsDuration := sim.Seconds < worthLifting*seconds
-	if explainsDuration {
+	// No concurrency can make the plan faster than this limit allows. If the simulation comes close to that time,
+	// lifting a limit on concurrent moves would gain too little.
+	if sim.Seconds < worthLifting*seconds {
 		return limit
 	}
 	return cmp.Or(concurrencyLimit(plans.LimitsOf(p.Apply), sim), limit)
@@ -34,18 +35,19 @@ func bindingLimit(p *plans.Plan, sim *simulation) plans.Limit {
 func slowestLink(p *plans.Plan, sim *simulation) (limit plans.Limit, seconds float64) {
 	limit = rateLimit(p.Apply)
 	consider := func(l plans.Limit, bytes, throttle int64) {
-		if needed := schedule.CopySeconds(bytes, throttle, 0); needed > seconds {
+		const writeRate = 0
+		if needed := schedule.CopySeconds(bytes, throttle, writeRate); needed > seconds {
 			limit, seconds = l, needed
 		}
 	}
-	for i, existing := range sim.brokers {
+	for i, existingThrottle := range sim.brokers {
 		b := &p.Brokers[i]
 		consider(rateLimit(p.Apply), max(b.BytesIn, b.BytesOut), p.Apply.BytesPerSecond)
-		if existing.In > 0 {
-			consider(plans.LimitExistingThrottle, b.BytesIn, existing.In)
+		if existingThrottle.In > 0 {
+			consider(plans.LimitExistingThrottle, b.BytesIn, existingThrottle.In)
 		}
-		if existing.Out > 0 {
-			consider(plans.LimitExistingThrottle, b.BytesOut, existing.Out)
+		if existingThrottle.Out > 0 {
+			consider(plans.LimitExistingThrottle, b.BytesOut, existingThrottle.Out)
 		}
 	}
 	return limit, seconds
@@ -60,7 +62,7 @@ func rateLimit(a config.Apply) plans.Limit {
 }
 
 // concurrencyLimit lifts the limits on concurrent moves one after another, and returns the one that makes the
-// simulation much shorter. It returns "" if none does.
+// simulation much shorter. It returns "" if none does. Each limit stays lifted while the next ones are tried.
 func concurrencyLimit(l schedule.Limits, sim *simulation) plans.Limit {
 	moves := lists.Map(sim.moves, func(m *move) *schedule.Move { return &m.Move })
 	isMuchShorter := func() bool { return worthLifting*schedule.Simulate(moves, l, sim.brokers).Seconds < sim.Seconds }

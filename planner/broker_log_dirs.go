@@ -15,9 +15,9 @@ import (
 func (b *brokerModel) uncordon() {
 	b.Cordoned = false
 	b.LogDirs = slices.Clone(b.LogDirs) // The snapshot must not change.
-	// The cordon is a list of log dirs. A drain appends to that list, and apply later restores the old list, which
-	// only the journal knows. But if there are several entries, as in "/a,/b", then "/a" was in the old list. So that
-	// log dir stays cordoned.
+	// The cordon is a list of log dirs. A drain appends to that list, and apply later restores the old list.
+	// The old list is in the journal, which the planner does not read. But the first of several entries, such as "/a"
+	// in "/a,/b", must come from the old list. That log dir therefore stays cordoned.
 	cordonedPaths := b.Config[state.CordonConfig].Value
 	for i := range b.LogDirs {
 		isFirstOfSeveral := strings.HasPrefix(cordonedPaths, b.LogDirs[i].Path+",")
@@ -60,7 +60,7 @@ func (b *brokerModel) replacesFailed(p *state.Partition) bool {
 		return false
 	}
 	path := p.LogDirs.On(b.ID)
-	declared := false
+	inEmptiedDir := false
 	for _, d := range b.LogDirs {
 		mayHoldReplica := path == "" || d.Path == path
 		if !d.Offline || !mayHoldReplica {
@@ -69,12 +69,13 @@ func (b *brokerModel) replacesFailed(p *state.Partition) bool {
 		if !b.logDirBlocks.At(d.Path).Empties() {
 			return false
 		}
-		declared = true
+		inEmptiedDir = true
 	}
-	return declared
+	return inEmptiedDir
 }
 
-// evicts reports whether a log_dir block makes a partition's replica leave the broker.
+// evicts reports whether a log_dir block makes a partition's replica leave the broker. Either the replica's log dir
+// drains and no other has space for it (b.overflow), or its log dir has failed.
 func (b *brokerModel) evicts(p *state.Partition) bool {
 	return len(b.logDirBlocks) > 0 && (b.overflow[p] || b.replacesFailed(p))
 }

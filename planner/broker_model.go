@@ -54,6 +54,7 @@ func (b *brokerModel) declare(d *config.Broker) {
 	b.demoted = d.NoLeaders
 	b.promoted = d.Leads && !b.drains
 	b.weight = int64(max(1, d.Weight))
+	// A block with drain = true asks for a cordon. An explicit drain = false (Undrain) asks to remove the cordon.
 	_, supportsCordon := b.Config[state.CordonConfig]
 	cordonDiffers := (d.Drain && !b.Cordoned) || (d.Undrain && b.Cordoned)
 	if supportsCordon && b.Alive && cordonDiffers {
@@ -83,7 +84,7 @@ func (b *brokerModel) isFitToLead(p *state.Partition) bool {
 // isDown reports whether a broker does not run, and keeps its replicas. It is false for a dead or draining broker.
 func (b *brokerModel) isDown() bool { return !b.Alive && !b.drains }
 
-// isEligibleOnceBack reports whether a broker is down, and would be eligible again once it is back.
+// isEligibleOnceBack reports whether a broker is down, and can get new replicas once it is back.
 func (b *brokerModel) isEligibleOnceBack() bool {
 	return b.isDown() && !b.noNewReplicas && !b.Unregistered
 }

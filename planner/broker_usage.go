@@ -10,8 +10,8 @@ import (
 func addUsage(c *clusterModel, after *state.Snapshot, p *plans.Plan) *state.DiskForecast {
 	live := c.snapshot
 	networkBefore, networkAfter := live.NetworkUsage(live), live.NetworkUsage(after)
-	// The forecast without the plan still counts the moves in flight as ended.
-	withoutPlan := state.NewDiskForecast(live, newReplay(live, c.topology).snapshot(), c.declared.DiskOf)
+	// Moves in flight end with or without the plan. A replay without steps shows the cluster after these moves.
+	withoutPlan := state.NewDiskForecast(live, replayAfterMovesInFlight(live, c.topology).snapshot(), c.declared.DiskOf)
 	withPlan := state.NewDiskForecast(live, after, c.declared.DiskOf)
 	for i := range p.Brokers {
 		row := &p.Brokers[i]

@@ -56,6 +56,7 @@ func demotedBy(topo *topology, t *topicModel, a *plans.Assignment) []state.Broke
 		if !topo.broker(id).demoted {
 			return false
 		}
+		// The broker may be missing from a.After. So also check the order that the list would get without any move.
 		reordered := unmovedList(topo, t, &t.live.Partitions[a.Partition])
 		oldPosition := slices.Index(a.Before, id)
 		movesBack := slices.Index(reordered, id) > oldPosition || slices.Index(a.After, id) > oldPosition
@@ -68,10 +69,13 @@ func demotedBy(topo *topology, t *topicModel, a *plans.Assignment) []state.Broke
 func promotedBy(topo *topology, t *topicModel, p *state.Partition, after []state.BrokerID) *brokerModel {
 	before := p.Target()
 	_, byPlacement := slices.BinarySearch(t.promoted, p.ID)
-	byPin := t.want != nil && slices.Equal(t.want.Replicas.Pin[p.ID], after) && !t.choosesBrokers(p.ID)
+	getsPinnedList := t.want != nil && slices.Equal(t.want.Replicas.Pin[p.ID], after)
+	// If the topic's rules choose the brokers in this plan, the pin itself is a reason for the new list.
+	byPin := getsPinnedList && !t.choosesBrokers(p.ID)
 	if !byPlacement && !byPin {
 		return nil
 	}
+	// A promotion never changes the brokers. And unmovedList differs if a demotion or a leader rule needs a new order.
 	hasOtherReason := !state.SameSet(before, after) || !slices.Equal(before, unmovedList(topo, t, p))
 	if hasOtherReason {
 		return nil
@@ -152,7 +156,8 @@ func reasonsFor(c *clusterModel, t *topicModel, p *state.Partition, before, afte
 	// is attributed to the first rule that applies: the spread over racks and sites, required leaders, or balance by
 	// topic.
 	replaced := min(len(added), len(removed))
-	unexplained := !pinned && replaced > len(forced)+balanced.Copies
+	explained := len(forced) + balanced.Copies
+	unexplained := !pinned && replaced > explained
 	var broken domain
 	var forSpread bool
 	if unexplained {

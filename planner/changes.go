@@ -114,7 +114,8 @@ func factorChange(t *topicModel) *plans.BeforeAfter {
 		})
 	}
 	was := affected.UsualFactor()
-	if factor == 0 || was == 0 || was == factor {
+	isDeclared, affectsAny := factor != 0, was != 0
+	if !isDeclared || !affectsAny || was == factor {
 		return nil
 	}
 	return &plans.BeforeAfter{Before: was, After: factor}
@@ -130,8 +131,10 @@ func newAssignment(
 	a.LeaderBefore, a.LeaderAfter = p.Leader, c.firstAlive(after)
 	a.Interim = demotionOf(c, t, p, after)
 	markReplacement(c, t, p, &a)
-	reordersRunningMove := p.InFlight() && a.Interim != nil && state.SameSet(before, after)
-	replacesRunningMove := a.Origin != nil || a.Retargets
+	demotesDuringMove := p.InFlight() && a.Interim != nil
+	reordersRunningMove := demotesDuringMove && state.SameSet(before, after)
+	cancelsRunningMove := a.Origin != nil
+	replacesRunningMove := cancelsRunningMove || a.Retargets
 	if replacesRunningMove || reordersRunningMove {
 		a.Reasons = []plans.Reason{plans.ReasonTakeover}
 	} else if p.InFlight() {
@@ -139,11 +142,11 @@ func newAssignment(
 	}
 	if slices.Equal(before, after) {
 		a.Reasons = append(a.Reasons, plans.ReasonLeader)
-		demotesDuringMove := p.InFlight() && a.Interim != nil
 		return a, demotesDuringMove || needsElection(c.topology, t, p)
 	}
 	if a.OnlyCancels() && a.Copies() > 0 {
-		a.Bytes = new(int64(0)) // The move is only cancelled, so the old replicas still have the data.
+		// Copies counts the old replicas that the cancelled move would have dropped. They still have their data.
+		a.Bytes = new(int64(0))
 		return a, true
 	}
 	if added := state.CountWithout(after, before); p.Size.Known && added > 0 {
@@ -153,8 +156,8 @@ func newAssignment(
 	return a, true
 }
 
-// brokerChanges returns the brokers whose cordon changes. The broker table replaces this list
-// once the steps are verified.
+// brokerChanges returns the brokers whose cordon changes. Once the steps are verified, the plan gets the full
+// table of brokers instead of this list.
 func brokerChanges(topo *topology) (out []plans.Broker) {
 	for i := range topo.brokers {
 		if b := &topo.brokers[i]; b.cordons != nil {

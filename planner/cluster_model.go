@@ -24,9 +24,9 @@ type clusterModel struct {
 	configs  configResolver
 	// forecast returns how the disks fill without a plan. The result is cached.
 	forecast func() *state.DiskForecast
-	// ours is Options.Ours.
+	// ours reports whether ballast has started the move of a partition to the given replicas. See Options.Ours.
 	ours func(state.TopicPartition, []state.BrokerID) bool
-	// inheritedCopies is Options.InheritedCopies.
+	// inheritedCopies has the new replicas that a running move took over from the move that it replaced.
 	inheritedCopies map[state.TopicPartition][]state.BrokerID
 	// shownKeys returns the snapshot's ShownConfigKeys, which it computes only once.
 	shownKeys func() []string
@@ -99,7 +99,7 @@ func (c *clusterModel) whyIneligible(want *config.Topic, b *brokerModel) ineligi
 		return down
 	case b.noNewReplicas && len(b.emptiedDirs) > 0:
 		return closedByLogDir
-	case b.drains || b.noNewReplicas:
+	case b.drains || b.noNewReplicas: // Without emptied log dirs, noNewReplicas means a drain outside of the scope.
 		return draining
 	case b.Cordoned:
 		return cordoned

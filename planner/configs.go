@@ -82,7 +82,7 @@ func (r configResolver) overridesToSet(t *topicModel) (out []plans.ConfigChange)
 		isInherited := now.Source != state.SourceTopic
 		// A value that the topic only inherits still needs its override, or it would follow a new default.
 		set.Pins = same && isInherited
-		if !same || set.Pins {
+		if !same || isInherited {
 			out = append(out, set)
 		}
 	}

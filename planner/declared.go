@@ -40,18 +40,28 @@ func Undeclared(d *config.Desired, p *plans.Plan) string {
 		}
 	}
 	for _, b := range p.Brokers {
-		asksForIt := func(block config.Broker) bool {
-			declaresDrain := block.Drain || block.Undrain
-			return block.ID == b.ID && declaresDrain && block.Drain == *b.Cordons
-		}
-		// Apply may lift and restore a cordon only for a declared drain.
-		claimsDrain := (b.KeepsCordon || b.LiftsCordon) && !d.DeclaredBroker(b.ID).Drain
-		isUndeclaredChange := b.Cordons != nil && !slices.ContainsFunc(d.Brokers, asksForIt)
-		if claimsDrain || isUndeclaredChange {
+		if !allowsCordonChanges(d, &b) {
 			return fmt.Sprintf("changes the cordon of broker %d", b.ID)
 		}
 	}
 	return cmp.Or(undeclaredAccess(d, p.Access), undeclaredValues(d, p.Values))
+}
+
+// allowsCordonChanges reports whether the configuration allows all that a plan does to a broker's cordon.
+func allowsCordonChanges(d *config.Desired, b *plans.Broker) bool {
+	// Apply can lift a cordon for a while and then restore it, but only for a declared drain.
+	if (b.KeepsCordon || b.LiftsCordon) && !d.DeclaredBroker(b.ID).Drain {
+		return false
+	}
+	if b.Cordons == nil {
+		return true // The plan neither sets nor removes the cordon.
+	}
+	// Setting the cordon needs drain = true, and removing it needs drain = false.
+	setsCordon := *b.Cordons
+	return slices.ContainsFunc(d.Brokers, func(block config.Broker) bool {
+		hasDrainAttribute := block.Drain || block.Undrain
+		return block.ID == b.ID && hasDrainAttribute && block.Drain == setsCordon
+	})
 }
 
 // snapshotBefore returns the brokers and the changed partitions as the plan found them.
@@ -139,11 +149,15 @@ func undeclaredMove(c *clusterModel, t *topicModel, action plans.Action, a *plan
 	if len(added)+len(removed) == 0 {
 		return "" // Only the leader changes.
 	}
-	isBeingEmptied := func(id state.BrokerID) bool { return c.broker(id).drains || len(c.broker(id).logDirBlocks) > 0 }
+	isBeingEmptied := func(id state.BrokerID) bool {
+		emptiesLogDir := len(c.broker(id).logDirBlocks) > 0
+		return c.broker(id).drains || emptiesLogDir
+	}
 	hasUndrain := func(id state.BrokerID) bool { return c.config.DeclaredBroker(id).Undrain }
 	endsDrain := a.OnlyCancels() && lists.All(added, hasUndrain)
 	switch {
-	case t.want == nil: // Without rules, replicas can only leave brokers that are being emptied.
+	case t.want == nil:
+		// Without rules, a replica can only leave a broker that is being emptied, or return when its drain ends.
 		canMove := slices.Contains([]topicRole{roleLeavesDraining, roleLeavesDead, roleAbsent, roleBroken}, t.role)
 		hasCause := slices.ContainsFunc(removed, isBeingEmptied) || endsDrain
 		if !canMove || len(added) != len(removed) || !hasCause {
@@ -173,7 +187,8 @@ func undeclaredMove(c *clusterModel, t *topicModel, action plans.Action, a *plan
 		rack := c.broker(id).rackIndex
 		// A rack can keep more replicas than its bound, because a drain does not repair a topic outside of its
 		// scope.
-		if inRackAfter[rack] > bounds[rack].Including(inRackBefore[rack]).Max {
+		allowed := max(bounds[rack].Max, inRackBefore[rack])
+		if inRackAfter[rack] > allowed {
 			return fmt.Sprintf("uses broker %d for", id)
 		}
 	}
@@ -188,11 +203,12 @@ func declaredRackBounds(c *clusterModel, want *config.Topic) []placement.Bound {
 		rules.RackSpread, _ = rackRule(c, want)
 		rules.PerRack = perRack(c.topology, want)
 	}
+	// With these two arguments, Bounds puts no limit on a rack for an even spread.
 	const unlimitedReplicas = maxBrokers
 	noEligibleBrokers := make([]int16, c.domains.Len())
 	bounds := rules.Bounds(c.domains, unlimitedReplicas, noEligibleBrokers)
 	if rules.RackSpread == placement.SpreadDistinct {
-		bounds[c.domains.NoRack()].Max = 1
+		bounds[c.domains.NoRack()].Max = 1 // All brokers without a rack count as one rack.
 	}
 	return bounds
 }

@@ -11,7 +11,8 @@ import (
 	"ballast/state"
 )
 
-// This file works out how much disk space each broker has for the copies of a plan.
+// This file works out how much disk space each broker has for the copies of a plan. A log dir is open if it accepts
+// new replicas, and closed otherwise.
 
 // placementDisk returns the disk space of a broker for package placement, or nil if it is unknown. The
 // layout is nil if the broker has only one log dir.
@@ -34,7 +35,7 @@ func placementDisk(c *clusterModel, b *brokerModel, use diskUse, l *layout) *pla
 	if c.config.Balance.Uses(config.ByDisk) {
 		disk.NeededSoon = spaceNeededSoon(c, b.ID)
 	}
-	if c.config.Apply.ReclaimFirst {
+	if deletesBeforeCopies := c.config.Apply.ReclaimFirst; deletesBeforeCopies {
 		disk.Free += use.deleted
 	} else {
 		disk.Released += use.deleted
@@ -43,7 +44,8 @@ func placementDisk(c *clusterModel, b *brokerModel, use diskUse, l *layout) *pla
 	return disk
 }
 
-// placementLogDirs returns the value of placement.Partition.LogDirs for an existing partition.
+// placementLogDirs returns the log dir of each replica of an existing partition, on brokers with several log dirs.
+// Dir is -1 if copies cannot count on the space that the replica would free.
 func placementLogDirs(c *clusterModel, p *state.Partition) (out []placement.ReplicaDir) {
 	for _, id := range p.Target() {
 		b := c.broker(id)
@@ -71,11 +73,11 @@ func placementLogDirs(c *clusterModel, p *state.Partition) (out []placement.Repl
 // reserveUnlocated reserves the space for data that the broker must still fetch, but whose log dir or size it does
 // not report. Each log dir takes a part, in proportion to its free space.
 func (l *layout) reserveUnlocated(space brokerSpace) {
-	free, known := space.freeAfterArrivals(l.use)
+	freeOnBroker, known := space.freeAfterArrivals(l.use)
 	if !known {
 		return
 	}
-	// The broker's figure, free, accounts for all data. freeInDirs accounts only for data whose log dir is known.
+	// freeOnBroker accounts for all data. freeInDirs accounts only for data whose log dir is known.
 	var freeInDirs, totalWeight int64
 	weightOf := func(d *logdirs.Dir) int64 { return max(1, d.FreeAtStart()) }
 	open := l.OpenDirs()
@@ -83,11 +85,11 @@ func (l *layout) reserveUnlocated(space brokerSpace) {
 		freeInDirs += d.Total - l.before(d).used - l.before(d).leftToCopy
 		totalWeight += weightOf(d)
 	}
-	unlocated := freeInDirs - free
+	unlocated := freeInDirs - freeOnBroker
 	for _, d := range open {
 		switch {
 		case l.Fixed: // Kafka chooses the log dirs, so each is left with an equal part of the free space.
-			d.Reserved = d.FreeAtEnd() - free/int64(len(open))
+			d.Reserved = d.FreeAtEnd() - freeOnBroker/int64(len(open))
 		case unlocated > 0 || space.free.Known: // A negative amount counts only if the broker reports its free space.
 			share := float64(weightOf(d)) / float64(totalWeight)
 			d.Reserved = int64(share * float64(unlocated))
@@ -101,7 +103,7 @@ func (l *layout) freeAtStart() (free int64) {
 		return -1
 	}
 	for _, d := range l.OpenDirs() {
-		if d.Total == 0 {
+		if isSizeUnknown := d.Total == 0; isSizeUnknown {
 			return -1
 		}
 		free += d.FreeAtStart()
@@ -230,7 +232,7 @@ func (u *diskUse) add(p *state.Partition, b *state.Broker, deleted bool) {
 		u.behind += p.LeftToCopy(b.ID)
 	case lags:
 		u.behindUnreported += p.Size.Bytes
-	default:
+	default: // LeftToCopy is 0 for a replica that is in sync.
 		u.arriving += p.LeftToCopy(b.ID)
 		if copied == 0 {
 			u.arrivingUnreported += p.LeftToCopy(b.ID)

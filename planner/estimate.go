@@ -31,6 +31,10 @@ func (m *move) partition() state.TopicPartition {
 	return state.TopicPartition{Topic: m.topic.name, Partition: m.assignment.Partition}
 }
 
+func (m *move) addsReplicas() bool { return len(m.To) > 0 }
+
+func (m *move) hasKnownSize() bool { return m.Bytes >= 0 }
+
 // simulation is how apply would schedule the moves of a plan if nothing went wrong.
 type simulation struct {
 	moves []*move
@@ -84,7 +88,9 @@ func movesOf(c *clusterModel, t *topicModel) []move {
 	out := make([]move, 0, len(t.assignments()))
 	isAwaited := t.change != nil && t.change.AwaitsMoves(c.config.Apply)
 	for i := range t.assignments() {
-		if a := &t.change.Assignments[i]; len(a.Before) > 0 && !slices.Equal(a.Before, a.After) {
+		a := &t.change.Assignments[i]
+		isNewPartition := len(a.Before) == 0
+		if !isNewPartition && !slices.Equal(a.Before, a.After) {
 			out = appendStages(out, c, t, a)
 		}
 	}
@@ -99,7 +105,7 @@ func newMove(c *clusterModel, t *topicModel, a *plans.Assignment) move {
 	p := &t.live.Partitions[a.Partition]
 	before, leader := a.StartsFrom(), p.Leader
 	if a.Interim != nil {
-		leader = a.Interim[0]
+		leader = a.Interim[0] // A demotion elects this broker before the move starts.
 	}
 	m := schedule.Move{
 		Bytes:     unknownSize,
@@ -136,6 +142,7 @@ func newMove(c *clusterModel, t *topicModel, a *plans.Assignment) move {
 // addExistingThrottles limits the speed of brokers that have a throttle which apply does not
 // replace, such as one that another tool has left.
 func addExistingThrottles(c *clusterModel, sim *simulation) {
+	// In is the rate at which a broker receives copies, and Out the rate at which it sends them.
 	replacesIn := c.config.Apply.BytesPerSecond > 0
 	replacesOut := replacesIn && c.config.Apply.ThrottleSide == config.BothSides
 	for _, m := range sim.moves {
@@ -170,7 +177,7 @@ func (m *move) existingThrottle(b *brokerModel, rateKey, listKey string) int64 {
 // addTransfers adds to the broker table the bytes that each broker sends and receives, and its peak load.
 func addTransfers(table []plans.Broker, sim *simulation) {
 	for _, m := range sim.moves {
-		if m.Bytes < 0 {
+		if !m.hasKnownSize() {
 			continue
 		}
 		for _, to := range m.To {
@@ -200,11 +207,11 @@ func estimateDuration(p *plans.Plan, sim *simulation) plans.Estimate {
 	overheadSeconds := len(sim.moves) / movesPerSecond
 	out := plans.Estimate{Seconds: int64(math.Ceil(seconds)) + int64(overheadSeconds)}
 	for _, m := range sim.moves {
-		if len(m.To) == 0 {
+		if !m.addsReplicas() {
 			continue
 		}
 		out.WriteRate += m.WriteRate
-		if m.Bytes < 0 {
+		if !m.hasKnownSize() {
 			out.UnknownSizes++
 		}
 	}
@@ -264,7 +271,7 @@ func addRepairTimes(e *plans.Estimate, sim *simulation) {
 // first measures their write delay, and then raises the rate gradually.
 func slowStartSeconds(p *plans.Plan, sim *simulation) float64 {
 	const measuringSeconds, rampSeconds = 1.5, 8
-	isWritten := func(m *move) bool { return len(m.To) > 0 && m.WriteRate > 0 }
+	isWritten := func(m *move) bool { return m.addsReplicas() && m.WriteRate > 0 }
 	adaptsRate := p.Apply.BytesPerSecond != 0 && p.Apply.MaxWriteDelay != 0
 	if !adaptsRate || !slices.ContainsFunc(sim.moves, isWritten) {
 		return 0
@@ -277,7 +284,7 @@ func slowStartSeconds(p *plans.Plan, sim *simulation) float64 {
 // the declared throttle in bytes per second, or 0 for none.
 func (sim *simulation) slowCopies(throttle int64) (slow []state.TopicPartition) {
 	for _, m := range sim.moves {
-		if len(m.To) > 0 && sim.mayNeverCatchUp(m, throttle) {
+		if m.addsReplicas() && sim.mayNeverCatchUp(m, throttle) {
 			slow = append(slow, m.partition())
 		}
 	}
@@ -294,7 +301,10 @@ func (sim *simulation) mayNeverCatchUp(m *move, throttle int64) bool {
 	if throttle > 0 {
 		return throttle < schedule.NeededThrottle(m.WriteRate)
 	}
-	receivesTooSlowly := func(b int32) bool { return isTooLow(cmp.Or(sim.brokers[b].In, schedule.Unthrottled)) }
+	receivesTooSlowly := func(b int32) bool {
+		// Unthrottled is a finite rate, since disks and the network limit a broker too.
+		return isTooLow(cmp.Or(sim.brokers[b].In, schedule.Unthrottled))
+	}
 	return slices.ContainsFunc(m.To, receivesTooSlowly)
 }
 
@@ -306,7 +316,8 @@ func electionSeconds(p *plans.Plan) float64 {
 			if a.LeaderBefore != state.NoLeader && a.LeaderBefore != a.LeaderAfter {
 				elections++
 			}
-			if a.Interim != nil && a.Interim[0] != a.LeaderAfter {
+			electsTemporaryLeader := a.Interim != nil && a.Interim[0] != a.LeaderAfter
+			if electsTemporaryLeader {
 				elections++
 			}
 		}

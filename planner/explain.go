@@ -148,7 +148,9 @@ func explainPartition(c *clusterModel, topics []*topicModel, t *topicModel, part
 			a := alternativeOn(c, t, e, id, other)
 			// If neither a rule nor an extra copy speaks against the broker, its disk or its load has decided.
 			if a.isContender() {
-				if spared := sparedBy(c, t, partition, id); spared != nil && spared.Broker == other.index {
+				spared := sparedDisk(c, t, partition, id)
+				isTooFull := spared != nil && spared.Broker == other.index
+				if isTooFull {
 					a.Verdict += fmt.Sprintf("its disk would be %.0f %% full", 100*spared.UsedWithCopy)
 				} else {
 					a.Verdict += loadIfMoved(id, other.ID)
@@ -165,8 +167,8 @@ func explainPartition(c *clusterModel, topics []*topicModel, t *topicModel, part
 // isContender reports whether the broker is allowed, and needs no more copies than the plan's choice.
 func (a Alternative) isContender() bool { return a.Allowed && a.Copies <= 0 }
 
-// sparedBy returns the fuller disk that placement avoided by sending a partition's copy to the receiver, or nil.
-func sparedBy(c *clusterModel, t *topicModel, partition int32, receiver state.BrokerID) *placement.SparedDisk {
+// sparedDisk returns the fuller disk that placement spared by sending a partition's copy to the receiver, or nil.
+func sparedDisk(c *clusterModel, t *topicModel, partition int32, receiver state.BrokerID) *placement.SparedDisk {
 	for i, s := range t.spared {
 		if s.Partition == partition && s.Receiver == c.broker(receiver).index {
 			return &t.spared[i]
@@ -178,7 +180,7 @@ func sparedBy(c *clusterModel, t *topicModel, partition int32, receiver state.Br
 // whyThere says why a replica is on its broker.
 func whyThere(c *clusterModel, t *topicModel, r *ExplainedReplica, partition int32) string {
 	balanced, byBalance := t.balanced[partition]
-	spared := sparedBy(c, t, partition, r.Broker)
+	spared := sparedDisk(c, t, partition, r.Broker)
 	switch {
 	case t.rules.Partitions[partition].Pin != nil:
 		return "it is pinned there"
@@ -209,7 +211,7 @@ func rulesOf(c *clusterModel, t *topicModel, partition int32) []string {
 		return []string{"it does not move until it is in sync on " + phrase.Brokers(t.awaitsSync[partition])}
 	case p.Pin != nil:
 		return []string{"pinned to this list"}
-	case p.Frozen && !p.Movable:
+	case isImmovable(p):
 		return []string{
 			"it does not move: no drain needs that, or one of its brokers is down, is cordoned or has a failed disk",
 		}
@@ -241,8 +243,11 @@ func rulesOf(c *clusterModel, t *topicModel, partition int32) []string {
 	return rules
 }
 
-// explainedBounds returns the bounds within which a partition was placed. Placement counts a broker that is
-// down or cordoned as usable if it can keep its replica.
+// isImmovable reports whether neither the topic's rules (Frozen) nor the balance block (Movable) can move a partition.
+func isImmovable(p *placement.Partition) bool { return p.Frozen && !p.Movable }
+
+// explainedBounds returns how many replicas of a partition each rack and site can have, as placement saw it.
+// Placement counts a broker that is down or cordoned as usable if it can keep its replica.
 func explainedBounds(topo *topology, t *topicModel, p *placement.Partition) []placement.Bound {
 	kept := lists.Filter(p.Replicas, func(b int16) bool {
 		canStay := topo.brokers[b].isDown() || slices.Contains(p.Stays, b)
@@ -269,13 +274,14 @@ func replicasAfter(topics ...*topicModel) map[state.BrokerID]int {
 func alternativeOn(c *clusterModel, t *topicModel, e *Explanation, b state.BrokerID, other *brokerModel) Alternative {
 	a := Alternative{Broker: other.ID, Rack: other.Rack, Verdict: ruleAgainst(c, t, e, b, other)}
 	a.Allowed = a.Verdict == ""
-	if !a.Allowed || len(e.Before) == 0 {
+	isNewPartition := len(e.Before) == 0
+	if !a.Allowed || isNewPartition {
 		return a
 	}
-	if !slices.Contains(e.Before, other.ID) {
+	if alternativeCopies := !slices.Contains(e.Before, other.ID); alternativeCopies {
 		a.Copies++
 	}
-	if !slices.Contains(e.Before, b) {
+	if planCopies := !slices.Contains(e.Before, b); planCopies {
 		a.Copies--
 	}
 	if size := t.live.Partitions[e.Partition].CopySize(); a.Copies != 0 && size.Known {
@@ -297,7 +303,7 @@ func ruleAgainst(c *clusterModel, t *topicModel, e *Explanation, b state.BrokerI
 	if p.Pin != nil {
 		return "is not in the pin"
 	}
-	if p.Frozen && !p.Movable {
+	if isImmovable(p) {
 		return "the partition does not move"
 	}
 	if why := c.whyIneligible(t.want, other); why != usable {
@@ -315,7 +321,8 @@ func ruleAgainst(c *clusterModel, t *topicModel, e *Explanation, b state.BrokerI
 	for d := range c.namedDomains {
 		gainsReplica := c.isIn(other, d) && !c.isIn(c.broker(b), d)
 		if gainsReplica && held[d.index] > bounds[d.index].Max {
-			return fmt.Sprintf("%s has %d of at most %d replicas", d, held[d.index]-1, bounds[d.index].Max)
+			heldInPlan := held[d.index] - 1
+			return fmt.Sprintf("%s has %d of at most %d replicas", d, heldInPlan, bounds[d.index].Max)
 		}
 	}
 	for d := range c.namedDomains {

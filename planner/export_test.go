@@ -8,7 +8,7 @@ import (
 
 // Replay returns a snapshot after a step, with all moves ended.
 func Replay(s *state.Snapshot, step plans.Step) *state.Snapshot {
-	r := newReplay(s, newTopology(&config.Desired{}, s))
+	r := replayAfterMovesInFlight(s, newTopology(&config.Desired{}, s))
 	r.apply(&step)
 	return r.snapshot()
 }

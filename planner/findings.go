@@ -19,9 +19,10 @@ func compareFindings(c *clusterModel, p *plans.Plan, after *state.Snapshot) []fi
 	// Every broker matters to a plan that chooses brokers for new replicas.
 	choosesBrokers := p.Summary.TopicsCreate+p.Summary.PartitionsAdded+p.Summary.ReplicasAdded > 0
 	findings.AddLimitsInEffect(c.declared, c.snapshot, after, p)
+	afterMovesInFlight := replayAfterMovesInFlight(c.snapshot, c.topology).snapshot()
 	found := findings.Compare(c.declared, findings.Change{
 		Live:    c.snapshot,
-		Without: newReplay(c.snapshot, c.topology).snapshot(),
+		Without: afterMovesInFlight,
 		With:    after,
 		Plan:    p,
 		InScope: func(a plans.Address) bool {
@@ -65,8 +66,9 @@ func withAccess(s *state.Snapshot, changes []plans.AccessChange) *state.Snapshot
 		return s
 	}
 	grants, revocations := plans.ChangedACLs(changes)
-	out, access := *s, *s.Access
+	access := *s.Access
 	access.ACLs = state.SortedACLs(state.ACLsWithout(access.ACLs, revocations), grants)
+	out := *s
 	out.Access = &access
 	return &out
 }

@@ -22,7 +22,10 @@ func planFirstStages(c *clusterModel, topics []*topicModel, disks *diskPlan) {
 	for _, t := range topics {
 		for i := range t.assignments() {
 			a := &t.change.Assignments[i]
-			if a.Copies() < 2 || disks.moves[a] != nil {
+			if a.Copies() < 2 {
+				continue
+			}
+			if isShortOfSpace := disks.moves[a] != nil; isShortOfSpace {
 				continue
 			}
 			a.FirstStage = firstStageOf(c, t, a, received)
@@ -35,7 +38,7 @@ func planFirstStages(c *clusterModel, topics []*topicModel, disks *diskPlan) {
 
 type bytesByBroker map[state.BrokerID]int64
 
-// firstStageOf returns the value of plans.Assignment.FirstStage, or nil if the partition moves in one stage. It prefers
+// firstStageOf returns the replica list after the first stage, or nil if the partition moves in one stage. It prefers
 // the receivers that get the fewest bytes in other first stages, which the argument received counts.
 func firstStageOf(c *clusterModel, t *topicModel, a *plans.Assignment, received bytesByBroker) []state.BrokerID {
 	p := &t.live.Partitions[a.Partition]
@@ -60,7 +63,8 @@ func firstStageOf(c *clusterModel, t *topicModel, a *plans.Assignment, received 
 	slices.SortStableFunc(added, func(x, y state.BrokerID) int { return cmp.Compare(received[x], received[y]) })
 	// The old replicas that the first stage does not replace stay in the list, in place of the later copies.
 	addedLater, replacedLater := added[copies:], lost[copies:]
-	placeholders := slices.Concat(state.Without(removed, lost), replacedLater)
+	removedButOnline := state.Without(removed, lost)
+	placeholders := slices.Concat(removedButOnline, replacedLater)
 	first := slices.Concat(state.Without(a.After, addedLater), placeholders)
 
 	// Before Kafka 4.3, a move never ends if its list has an offline replica. The second stage can replace such a

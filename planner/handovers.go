@@ -21,7 +21,8 @@ func planHandovers(c *clusterModel, topics []*topicModel) {
 		}
 	}
 	// Leader changes are rate-limited and handovers go first, so they could delay an urgent move.
-	if slices.ContainsFunc(moves, func(m *move) bool { return m.NewLeader && m.Urgency() >= schedule.DiskFills }) {
+	changesLeaderUrgently := func(m *move) bool { return m.NewLeader && m.Urgency() >= schedule.DiskFills }
+	if slices.ContainsFunc(moves, changesLeaderUrgently) {
 		return
 	}
 	scheduled := lists.Map(moves, func(m *move) *schedule.Move { return &m.Move })
@@ -54,7 +55,8 @@ func successorsOf(c *clusterModel, m *move) []state.BrokerID {
 		staysCordoned := b.Cordoned && !c.declared.DeclaredBroker(id).Drain
 		return b.ReplicaState(p) != state.InSync || staysCordoned
 	}
-	if a.Interim != nil || p.InFlight() || slices.ContainsFunc(a.Before, preventsReorder) {
+	alreadyChangesLeader := a.Interim != nil
+	if alreadyChangesLeader || p.InFlight() || slices.ContainsFunc(a.Before, preventsReorder) {
 		return nil
 	}
 	staying := lists.Filter(a.After, func(id state.BrokerID) bool {

@@ -28,11 +28,13 @@ func planHosted(c *clusterModel, topics []*topicModel, p *plans.Plan, o Options,
 	addErrorsOf(r, topics)
 }
 
-// unknownFactors returns the scope's keys for replication factors that the cluster does not show. These changes
-// stay pending.
+// unknownFactors returns an entry for each topic whose replication factor the scope names, if the cluster does not
+// show that factor. Such a change stays pending.
 func unknownFactors(c *clusterModel, topics []*topicModel) (unmet []plans.Unmet) {
+	const unknown = 0
 	for _, t := range topics {
-		if t.keys != nil && len(t.keys.factor) > 0 && c.snapshot.HostedFactor(t.live) == 0 {
+		scopeNamesFactor := t.keys != nil && len(t.keys.factor) > 0
+		if scopeNamesFactor && c.snapshot.HostedFactor(t.live) == unknown {
 			key := plans.TopicKey(t.name, plans.FieldReplicationFactor, "")
 			const reason = "the cluster does not show the replication factor"
 			unmet = append(unmet, plans.Unmet{Key: key, State: plans.Blocked, Reason: reason})

@@ -47,8 +47,9 @@ func checkNewPartitions(topo *topology, t *topicModel) bool {
 		fix := "Declare replication_factor and pins with that many replicas."
 		var remedies []diag.Remedy
 		if t.rules.Partitions[0].Frozen {
-			fix, remedies = whyFrozen(topo, t, 0)
-			fix = "Partition 0 cannot move because " + fix
+			var reason string
+			reason, remedies = whyFrozen(topo, t, 0)
+			fix = "Partition 0 cannot move because " + reason
 		}
 		t.reject("growth_factor", t.source("partitions"),
 			fmt.Sprintf("Cannot add partitions to topic %q: partition %d would have %s, but partition 0 has %d",
@@ -147,14 +148,14 @@ var relaxSpread = diag.Remedy{
 // is to wait for some brokers or to lift their cordons if that helps, and otherwise to relax the rule.
 func rejectInfeasible(c *clusterModel, problem *placement.Problem, t *topicModel, in *placement.Infeasible) {
 	rule := infeasibleRules[in.Rule]
-	fitsWithoutLimits := in.Rule == placement.RuleEnoughBrokers && len(c.eligible(nil)) >= in.Need
-	limits := limitsOf(t.want)
-	if fitsWithoutLimits && len(limits) > 0 {
-		rule.attribute = limits[0]
-		rule.fix = "lower replication_factor, or allow more brokers in " + strings.Join(limits, " and ")
+	fitsUnrestricted := in.Rule == placement.RuleEnoughBrokers && len(c.eligible(nil)) >= in.Need
+	restrictions := brokerRestrictions(t.want)
+	if fitsUnrestricted && len(restrictions) > 0 {
+		rule.attribute = restrictions[0]
+		rule.fix = "lower replication_factor, or allow more brokers in " + strings.Join(restrictions, " and ")
 	}
 	source := t.source(rule.attribute)
-	if t.want == nil {
+	if isUndeclared := t.want == nil; isUndeclared {
 		source = c.config.Unmanaged.Source
 		rule.fix = "add brokers, drain fewer at once, or list the topic in unmanaged.exclude"
 		rule.relax = nil
@@ -167,11 +168,11 @@ func rejectInfeasible(c *clusterModel, problem *placement.Problem, t *topicModel
 	}
 	eligible := c.eligible(t.want)
 	advice := "To fix this, " + rule.fix + "."
-	restarts := func(b *brokerModel) bool {
+	mayHelpOnceBack := func(b *brokerModel) bool {
 		return b.isEligibleOnceBack() && (b.hasUnknownRack() || c.allows(t.want, b))
 	}
 	isCordoned := func(b *brokerModel) bool { return c.allows(t.want, b) && c.whyIneligible(t.want, b) == cordoned }
-	if awaited := brokersThatHelp(c, problem, t, c.brokersWhere(restarts)); len(awaited) > 0 {
+	if awaited := brokersThatHelp(c, problem, t, c.brokersWhere(mayHelpOnceBack)); len(awaited) > 0 {
 		rule.problem = phrase.Brokers(awaited) + english.PluralWord(len(awaited), " is", " are") + " down"
 		advice = waitAdvice(awaited)
 		rule.relax = nil
@@ -213,9 +214,8 @@ func brokersThatHelp(c *clusterModel, problem *placement.Problem, t *topicModel,
 	return c.ids(candidates)
 }
 
-// isFeasibleWith reports whether a topic could be placed if the given brokers were also eligible. If the
-// rack of one of them is unknown, it may be any rack that the topic needs, so rules about racks are
-// ignored.
+// isFeasibleWith reports whether a topic could be placed if the given brokers were also eligible. A broker
+// with an unknown rack may be in any rack that the topic needs. So with such a broker, rules about racks are ignored.
 func isFeasibleWith(c *clusterModel, problem *placement.Problem, t *topicModel, more []int16) bool {
 	if len(more) == 0 {
 		return false
@@ -235,8 +235,8 @@ func isFeasibleWith(c *clusterModel, problem *placement.Problem, t *topicModel, 
 	return placement.Feasible(&placement.Problem{Brokers: brokers, Racks: problem.Racks, Sites: problem.Sites}, &rules)
 }
 
-// limitsOf returns the attributes that keep a topic off brokers.
-func limitsOf(want *config.Topic) (out []string) {
+// brokerRestrictions returns the attributes that keep a topic off brokers.
+func brokerRestrictions(want *config.Topic) (out []string) {
 	if want == nil {
 		return nil
 	}

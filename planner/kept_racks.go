@@ -14,6 +14,7 @@ import (
 // keptBounds returns a partition's bounds for rack_spread = "keep". They are the bounds of an even spread, widened
 // just enough that no replica moves because of its rack or site. It returns nil if an eligible broker has no rack.
 func keptBounds(topo *topology, p *placement.Partition, eligible []int16) []placement.Bound {
+	// A broker does not count for the spread if its replica is lost and will not be rebuilt.
 	if len(p.Lost) > 0 {
 		eligible = slices.DeleteFunc(slices.Clone(eligible), p.IsDropped)
 	}
@@ -21,13 +22,13 @@ func keptBounds(topo *topology, p *placement.Partition, eligible []int16) []plac
 		return nil
 	}
 	eligibleIn := topo.countByDomain(eligible)
-	evenest := evenestSpread(topo, p, eligible)
+	withFewestMoves := evenestSpread(topo, p, eligible)
 	bounds := topo.domains.EvenBounds(p.RF, eligibleIn)
 
-	// A rack that is down must not raise the limit of the other racks, or a restart would start moves. The same
-	// holds for a rack whose drain is outside of the scope.
+	// A rack is absent if it has no eligible broker for now: it is down, or its drain is outside of the scope.
+	// An absent rack must not raise the upper bound of the other racks, or a restart would start moves.
 	absentBrokers := 0
-	if len(p.Replicas) == int(p.RF) {
+	if keepsFactor := len(p.Replicas) == int(p.RF); keepsFactor {
 		isInAbsentRack := func(b *brokerModel) bool {
 			return (b.isDown() || b.noNewReplicas) && eligibleIn[b.rackIndex] == 0
 		}
@@ -37,7 +38,7 @@ func keptBounds(topo *topology, p *placement.Partition, eligible []int16) []plac
 	switch {
 	case mustKeepRacks(topo, p, eligible):
 		for rack := range topo.racks {
-			bounds[rack] = placement.Exactly(evenest[rack])
+			bounds[rack] = placement.Exactly(withFewestMoves[rack])
 		}
 	case absentBrokers > 0:
 		eligibleByRack := eligibleIn[:len(topo.racks)]
@@ -48,7 +49,7 @@ func keptBounds(topo *topology, p *placement.Partition, eligible []int16) []plac
 			bounds[rack].Max = min(bounds[rack].Max, evenShare.Max)
 		}
 	}
-	return widenToInclude(bounds, evenest)
+	return widenToInclude(bounds, withFewestMoves)
 }
 
 // mustKeepRacks reports whether a partition needs no new replicas, and has a replica whose rack is
@@ -62,8 +63,8 @@ func mustKeepRacks(topo *topology, p *placement.Partition, eligible []int16) boo
 
 // canStayOn reports whether a partition can keep its replica on a broker.
 func canStayOn(topo *topology, p *placement.Partition, eligible []int16, at int16) bool {
-	isExempt := topo.brokers[at].isDown() || slices.Contains(p.Stays, at)
-	return (isExempt || slices.Contains(eligible, at)) && !slices.Contains(p.Lost, at)
+	needNotBeEligible := topo.brokers[at].isDown() || slices.Contains(p.Stays, at)
+	return (needNotBeEligible || slices.Contains(eligible, at)) && !slices.Contains(p.Lost, at)
 }
 
 // evenestSpread returns how many replicas of a partition each rack and site holds if as few replicas as
@@ -87,8 +88,8 @@ func evenestSpread(topo *topology, p *placement.Partition, eligible []int16) []i
 	for n := len(staying); n < int(p.RF) && len(openRacks) > 0; n++ {
 		rack := slices.MinFunc(openRacks, byReplicas)
 		topo.domains.Add(held, rack, 1)
-		at := slices.Index(openRacks, rack)
-		openRacks = slices.Delete(openRacks, at, at+1)
+		taken := slices.Index(openRacks, rack)
+		openRacks = slices.Delete(openRacks, taken, taken+1)
 	}
 	return held
 }

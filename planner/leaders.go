@@ -12,7 +12,7 @@ import (
 )
 
 // This file orders replica lists for demotions and leader rules. If these allow several orders, package
-// placement chooses one.
+// placement chooses one. A broker is demoted if it has leaders = false, and promoted if it has leaders = true.
 
 // openLeaderChoices marks the partitions whose lists placement can reorder, and reports whether it marked any. There
 // are two reasons to reorder: a preferred leader is lost or demoted and needs a successor, or a broker with
@@ -21,7 +21,7 @@ func openLeaderChoices(topo *topology, t *topicModel, partitions []placement.Par
 	if !t.changeable() {
 		return false
 	}
-	promotes := slices.ContainsFunc(topo.brokers, func(b brokerModel) bool { return b.promoted })
+	hasPromotedBroker := slices.ContainsFunc(topo.brokers, func(b brokerModel) bool { return b.promoted })
 	for i := range partitions {
 		p := &partitions[i]
 		hasStandIn := false
@@ -29,11 +29,12 @@ func openLeaderChoices(topo *topology, t *topicModel, partitions []placement.Par
 			if live[i].InFlight() {
 				continue
 			}
+			// Until placement has chosen the successor, the replica that leads is only a stand-in.
 			hasStandIn = needsNewLeader(topo, t, &live[i], p)
 		}
-		if (hasStandIn || promotes) && !t.hasFixedOrder(int32(i)) {
+		if (hasStandIn || hasPromotedBroker) && !t.hasFixedOrder(int32(i)) {
 			p.HasStandIn = hasStandIn
-			p.Reorderable = promotes
+			p.Reorderable = hasPromotedBroker
 			found = true
 		}
 	}
@@ -44,13 +45,15 @@ func openLeaderChoices(topo *topology, t *topicModel, partitions []placement.Par
 // argument live is the partition in the snapshot, and p is the same partition as the input of placement.
 func needsNewLeader(topo *topology, t *topicModel, live *state.Partition, p *placement.Partition) bool {
 	preferred := topo.broker(live.Replicas[0])
-	if !t.planned() || p.Frozen {
-		// The partition stays on its brokers, so only a demotion can have put a temporary leader first in its list.
+	staysOnItsBrokers := !t.planned() || p.Frozen
+	if staysOnItsBrokers {
+		// Only a demotion can have put a stand-in for the preferred leader first in such a list.
 		firstInPlan := &topo.brokers[p.Replicas[0]]
 		return preferred.demoted && firstInPlan.ID != preferred.ID
 	}
 	willNotLeadAgain := !preferred.Alive && (preferred.drains || preferred.demoted)
-	return preferred.replacesFailed(live) || willNotLeadAgain
+	leavesFailedLogDir := preferred.replacesFailed(live)
+	return leavesFailedLogDir || willNotLeadAgain
 }
 
 // hasFixedOrder reports whether a pin or a vendor's placement constraint decides the order of a partition's list.
@@ -113,7 +116,7 @@ func canReorderFollowers(topo *topology, p *state.Partition, list []state.Broker
 	if !leadsAlready && !first.isFitToLead(p) {
 		return false
 	}
-	// Kafka refuses a list with a cordoned broker, and a drain sets the cordon.
+	// Kafka refuses a list with an unregistered or cordoned broker. A drain counts too, because it sets the cordon.
 	isRefused := func(id state.BrokerID) bool {
 		b := topo.broker(id)
 		return b.Cordoned || b.drains || b.Unregistered
@@ -130,7 +133,8 @@ func canReorderFollowers(topo *topology, p *state.Partition, list []state.Broker
 func withAllowedLeader(topo *topology, p *state.Partition, list []state.BrokerID) []state.BrokerID {
 	first := topo.broker(topo.firstAlive(list))
 	// Apply elects the first replica of a changed list, so that replica must be able to lead.
-	cannotBeElected := first.Alive && !first.ReplicaState(p).CanLead() && !slices.Equal(list, p.Target())
+	isAliveButCannotLead := first.Alive && !first.ReplicaState(p).CanLead()
+	cannotBeElected := isAliveButCannotLead && !slices.Equal(list, p.Target())
 	isLedByDemoted := topo.broker(p.Leader).demoted || topo.broker(leaderAfterMove(topo, p)).demoted
 	// A broker whose leaders = false is outside of the scope keeps its leaders, but a pin must not give it new ones.
 	givesLeaderBack := first.demotedOutsideScope && first.ID != topo.firstAlive(p.Target())
@@ -182,7 +186,7 @@ func needsElection(topo *topology, t *topicModel, p *state.Partition) bool {
 }
 
 // leaderAfterMove returns the leader of a partition once its move in flight has ended. Kafka changes the leader at
-// that point if the move removes it (KIP-455).
+// that point if the move removes the leader's replica (KIP-455).
 func leaderAfterMove(topo *topology, p *state.Partition) state.BrokerID {
 	if p.InFlight() && !slices.Contains(topo.alive(p.Target()), p.Leader) {
 		return topo.firstAlive(p.Target())

@@ -94,9 +94,9 @@ func newLayout(c *clusterModel, b *brokerModel, use diskUse) *layout {
 func (l *layout) addReportedSizes() {
 	for i, reported := range l.owner.LogDirs {
 		if d := l.Dirs[i]; reported.Usable.Known {
-			estimated := l.present[i].used + reported.Usable.Bytes
+			estimatedTotal := l.present[i].used + reported.Usable.Bytes
 			// The capacity is at least 1, because 0 would mean that it is unknown and that everything fits.
-			d.Total = cmp.Or(reported.Total.Bytes, d.Total, estimated, 1)
+			d.Total = cmp.Or(reported.Total.Bytes, d.Total, estimatedTotal, 1)
 			l.present[i].used = d.Total - reported.Usable.Bytes
 		}
 	}
@@ -139,9 +139,10 @@ func addReplica(c *clusterModel, l *layout, t *topicModel, p *state.Partition) {
 	content.used += size - p.LeftToCopy(id)
 	content.leftToCopy += p.LeftToCopy(id)
 
+	// dir.Used is the use after the plan. It gets only the changes here, and addReportedSizes adds the present use.
 	switch {
 	case t.isDeleted():
-		if c.config.Apply.ReclaimFirst {
+		if deletesBeforeCopies := c.config.Apply.ReclaimFirst; deletesBeforeCopies {
 			dir.Used -= size
 		}
 	case !staysOnBroker(t, p, id):
@@ -183,16 +184,22 @@ func addStayingReplica(c *clusterModel, l *layout, t *topicModel, p *state.Parti
 func staysOnBroker(t *topicModel, p *state.Partition, id state.BrokerID) bool {
 	if slices.Contains(p.Removing, id) {
 		a := t.assignment(p.ID)
-		replacesMove := a != nil && (a.Origin != nil || a.Retargets)
+		if a == nil {
+			return false
+		}
+		cancelsMove := a.Origin != nil
+		replacesMove := cancelsMove || a.Retargets
 		return replacesMove && slices.Contains(a.After, id)
 	}
-	return t.after == nil || slices.Contains(t.after[p.ID], id)
+	isBeforePlacement := t.after == nil
+	return isBeforePlacement || slices.Contains(t.after[p.ID], id)
 }
 
 // gainsSpaceFrom reports whether copies can use the space of a replica that an assignment takes off the broker.
 // They cannot if Kafka chooses their log dirs. The assignment can be nil.
 func (l *layout) gainsSpaceFrom(a *plans.Assignment) bool {
-	if a == nil || l.Fixed {
+	kafkaChoosesDirs := l.Fixed
+	if a == nil || kafkaChoosesDirs {
 		return false
 	}
 	return slices.Contains(a.StartsFrom(), l.owner.ID) && !slices.Contains(a.After, l.owner.ID)
@@ -207,8 +214,8 @@ func addArrivals(c *clusterModel, layouts []*layout, t *topicModel, a *plans.Ass
 		if l == nil {
 			continue
 		}
-		isNew := len(a.Before) == 0
-		if isNew && !slices.ContainsFunc(l.owner.LogDirs, mustBeAvoided) {
+		isNewPartition := len(a.Before) == 0
+		if isNewPartition && !slices.ContainsFunc(l.owner.LogDirs, mustBeAvoided) {
 			continue
 		}
 		if !l.hasOpenDir() {
@@ -216,7 +223,7 @@ func addArrivals(c *clusterModel, layouts []*layout, t *topicModel, a *plans.Ass
 			continue
 		}
 		replica := &logdirs.Replica{TopicPartition: tp, Movable: true}
-		if !isNew {
+		if !isNewPartition {
 			p := &t.live.Partitions[a.Partition]
 			if slices.Contains(p.Replicas, id) && staysOnBroker(t, p, id) {
 				continue // The replica stays: the plan replaces the move that would remove it.
@@ -245,9 +252,9 @@ func (l *layout) move(tp state.TopicPartition, from, to *logdirs.Dir, size state
 	return move
 }
 
-// placeInLogDirs chooses the log dirs of copies, empties draining log dirs, and evens out the others. It sets LogDirs
-// and DiskTurn of the plan's assignments, and the plan's moves between log dirs. The function ours reports whether
-// ballast started such a move. That function can be nil.
+// placeInLogDirs chooses the log dirs of copies, empties draining log dirs, and evens out the others. It sets
+// p.LogDirMoves, and the LogDirs and DiskTurn of each assignment. The argument ours can be nil. It reports whether
+// ballast started a running move between log dirs.
 func placeInLogDirs(c *clusterModel, topics []*topicModel, p *plans.Plan, ours func(state.AlterLogDir) bool) *diskPlan {
 	layouts := newLayouts(c, topics, func(*brokerModel) bool { return true })
 	var balanced []*logdirs.Broker

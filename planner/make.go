@@ -20,6 +20,7 @@ import (
 // Errored and its diagnostics say why. It still has all changes that do not depend on that part.
 func Make(d *config.Desired, s *state.Snapshot, o Options) *plans.Plan {
 	p := makeOrPostpone(d, s, o)
+	// A topic that cannot move must not stop a drain, a repair or the balance. So plan again without moving it.
 	unmovable := unmovableTopics{}
 	for {
 		if foundMore := unmovable.addFrom(p); !foundMore {
@@ -40,8 +41,9 @@ func makeOrPostpone(d *config.Desired, s *state.Snapshot, o Options) *plans.Plan
 	if len(suggested.addresses) == 0 {
 		return p
 	}
-	if rest, _ := runStages(d, s, o, suggested); !rest.Errored && rest.Summary.ReplicasAdded > 0 {
-		return rest
+	reduced, _ := runStages(d, s, o, suggested)
+	if !reduced.Errored && reduced.Summary.ReplicasAdded > 0 {
+		return reduced
 	}
 	return p
 }
@@ -108,7 +110,7 @@ func planTopics(
 		p.Changes = planChanges(c, topics)
 		disks := placeInLogDirs(c, topics, p, o.OursInLogDir)
 		if attempt < maxAttempts {
-			if again := disks.leaveOutBlocked(c, topics); again {
+			if leftOutMoves := disks.leaveOutBlocked(c, topics); leftOutMoves {
 				for _, t := range topics {
 					t.after, t.change = nil, nil
 				}
@@ -145,7 +147,8 @@ func planRun(
 	go func() { simulated <- simulateMoves(c, topics, disks) }()
 	p.InFlight = movesInFlight(c, topics)
 	p.Steps = plans.Order(p)
-	after := verify(c, topics, p.Steps, r).complete(p)
+	replayed := verify(c, topics, p.Steps, r)
+	after := replayed.complete(p)
 
 	p.Summary = summarize(p, topics)
 	p.MovesUndeclared = drainedWithoutBlock(c, p)
@@ -189,7 +192,8 @@ func reportOnBrokers(
 func checkCompletePlan(
 	c *clusterModel, topics []*topicModel, p *plans.Plan, after *state.Snapshot, o Options, r *diagnostics,
 ) {
-	if len(o.Targets) > 0 && !o.Scope.Limited {
+	isLimitedOnlyByTargets := len(o.Targets) > 0 && !o.Scope.Limited
+	if isLimitedOnlyByTargets {
 		warnPartial(c, topics, p, r)
 		checkPartialLosses(c.config, c.snapshot, p, r)
 	}
@@ -300,10 +304,10 @@ func checkCluster(c *clusterModel, r *diagnostics) bool {
 // config.
 func checkSites(c *clusterModel, topics []*topicModel, r *diagnostics) bool {
 	emptiesSomething := func(b config.Broker) bool { return b.Drain || b.Dead || len(b.LogDirs) > 0 }
-	followsRules := func(t *topicModel) bool { return t.startsMoves() || t.grows() }
+	mayPlaceReplicas := func(t *topicModel) bool { return t.startsMoves() || t.grows() }
 	hasReasonToPlace := c.config.Balance != nil ||
 		slices.ContainsFunc(c.config.Brokers, emptiesSomething) ||
-		slices.ContainsFunc(topics, followsRules)
+		slices.ContainsFunc(topics, mayPlaceReplicas)
 	needsSites := !c.scope.Limited || hasReasonToPlace
 	if !needsSites || c.config.Cluster.Hosted {
 		return true

@@ -46,14 +46,14 @@ func checkMinFree(c *clusterModel, disks *diskPlan, sim *simulation, r *diagnost
 		canWait[m.partition()] = len(causesThatCanWait(c, m)) > 0
 	}
 	dirs = lists.Filter(dirs, func(dir overfilledDir) bool {
-		var bytes int64
+		var bytesThatCanWait int64
 		for _, replica := range dir.copies {
 			movesWithinBroker := replica.Moves() // Such a move can always wait.
 			if movesWithinBroker || canWait[replica.TopicPartition] {
-				bytes += replica.Size
+				bytesThatCanWait += replica.Size
 			}
 		}
-		return bytes > state.TinyGrowth(dir.Total)
+		return bytesThatCanWait > state.TinyGrowth(dir.Total)
 	})
 	if len(dirs) == 0 {
 		return
@@ -86,10 +86,12 @@ func (d overfilledDir) describe() string {
 		disk, d.percentUsed(), phrase.Bytes(max(0, d.FreeAfterPlan())), state.MinFreePercent)
 }
 
-// causesThatCanWait returns the causes of those copies of a move that need space, and are not urgent. A copy is urgent
-// if it replaces an offline replica, restores writes, or relieves a disk that is about to fill.
+// causesThatCanWait returns the addresses of the declarations that cause a move's copies, without the urgent copies.
+// A copy is urgent if it replaces an offline replica, restores writes, or relieves a disk that is about to fill.
+// The result is nil if the move needs no space.
 func causesThatCanWait(c *clusterModel, m *move) []plans.Address {
-	p, a := &m.topic.live.Partitions[m.assignment.Partition], m.assignment
+	a := m.assignment
+	p := &m.topic.live.Partitions[a.Partition]
 	removed := state.Without(a.StartsFrom(), a.After)
 	removedOnline := c.online(p, removed)
 	removedOffline := state.Without(removed, removedOnline)
@@ -100,8 +102,8 @@ func causesThatCanWait(c *clusterModel, m *move) []plans.Address {
 	if m.Space() == 0 || onlyRepairs || isOtherEmergency {
 		return nil
 	}
-	repairs := lists.Map(removedOffline, plans.BrokerAddress)
+	repairCauses := lists.Map(removedOffline, plans.BrokerAddress)
 	return slices.DeleteFunc(a.ChargedTo(m.topic.name), func(cause plans.Address) bool {
-		return slices.Contains(repairs, cause)
+		return slices.Contains(repairCauses, cause)
 	})
 }

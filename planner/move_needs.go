@@ -36,7 +36,8 @@ func repairOf(c *clusterModel, t *topicModel, p *state.Partition) *schedule.Need
 	if len(p.ISR) == len(p.Replicas) || !slices.ContainsFunc(p.Target(), isGone) {
 		return nil
 	}
-	return new(needOf(c, t, p, c.countOnline(p, p.Target()), len(p.Target())))
+	online, onlineAfterRepair := c.countOnline(p, p.Target()), len(p.Target())
+	return new(needOf(c, t, p, online, onlineAfterRepair))
 }
 
 // awaitSpace notes the partitions whose repair does not fit. This plan leaves them as they are.
@@ -52,13 +53,13 @@ func awaitSpace(t *topicModel, unrepaired []int32) {
 // spaceNeededSoon returns the free bytes that a broker needs at once, or 0. If a disk may fill before a large copy
 // ends, it needs space for the writes during that copy, and at least its reserve.
 func spaceNeededSoon(c *clusterModel, id state.BrokerID) int64 {
-	const largeCopy = 2 * time.Hour
+	const largeCopyDuration = 2 * time.Hour
 	d := c.forecast().Broker(id)
-	if left, fills := d.FullIn(); !fills || left > runMargin*largeCopy {
+	if left, fills := d.FullIn(); !fills || left > runMargin*largeCopyDuration {
 		return 0
 	}
 	mostToClear := d.Capacity / 4
-	duringCopy := min(d.WrittenIn(largeCopy), mostToClear)
+	duringCopy := min(d.WrittenIn(largeCopyDuration), mostToClear)
 	needed := max(state.DiskReserve(d.Capacity), duringCopy)
 	if free := d.Capacity - d.Planned; needed > free {
 		return needed
@@ -93,8 +94,8 @@ func (sim *simulation) relieveDisksFirst(c *clusterModel) {
 			if lacking < 0 {
 				break
 			}
-			// The move may already be marked for a disk that fills sooner.
-			if m.DiskFullIn == 0 {
+			// DiskFullIn makes a move urgent. It may already be set for a disk that fills sooner.
+			if isUrgent := m.DiskFullIn != 0; !isUrgent {
 				m.DiskFullIn = fullInSeconds
 			}
 			lacking -= m.Space()
@@ -158,11 +159,11 @@ func (sim *simulation) lateRelief() (late []findings.LateRelief) {
 		ended[m] = duration(sim.Ended[i])
 	}
 	for _, d := range sim.filling {
-		var freed, freedRate int64
+		var freedBytes, departedWriteRate int64 // Both are sums over the moves that have ended so far.
 		isFull := func(at time.Duration) bool {
 			// Producers no longer write to the replicas that have left.
-			notWritten := min(d.WrittenIn(at), freedRate*int64(at.Seconds()))
-			return d.UsedAt(at)-freed-notWritten >= d.Capacity
+			notWritten := min(d.WrittenIn(at), departedWriteRate*int64(at.Seconds()))
+			return d.UsedAt(at)-freedBytes-notWritten >= d.Capacity
 		}
 		byEnd := func(a, b *move) int { return cmp.Compare(ended[a], ended[b]) }
 		for _, m := range slices.SortedStableFunc(slices.Values(d.moves), byEnd) {
@@ -173,8 +174,8 @@ func (sim *simulation) lateRelief() (late []findings.LateRelief) {
 				late = append(late, findings.LateRelief{Disk: d.Disk, FullIn: fullIn, RelievedIn: ended[m]})
 				break
 			}
-			freed += m.Space()
-			freedRate += m.WriteRate
+			freedBytes += m.Space()
+			departedWriteRate += m.WriteRate
 		}
 	}
 	return late

@@ -17,7 +17,8 @@ func lacksSource(topo *topology, p *state.Partition) bool {
 // isLost reports whether no live replica has the data of a partition, and a broker or log dir
 // that had it is dead for good. Moving such a partition would not bring the data back.
 func isLost(topo *topology, p *state.Partition) bool {
-	return !topo.broker(p.Leader).Alive && slices.ContainsFunc(p.Target(), func(id state.BrokerID) bool {
+	hasLiveLeader := topo.broker(p.Leader).Alive
+	return !hasLiveLeader && slices.ContainsFunc(p.Target(), func(id state.BrokerID) bool {
 		return topo.broker(id).dead || topo.broker(id).replacesFailed(p)
 	})
 }

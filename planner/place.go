@@ -27,12 +27,13 @@ func place(c *clusterModel, topics []*topicModel) (*placement.Solution, *plans.B
 	for _, t := range topics {
 		t.after = unmovedReplicas(c.topology, t)
 	}
-	// The first apply creates the journal, and that must not upset a balanced cluster. So the journal is
+	// The first apply creates the journal topic, and that must not upset a balanced cluster. So the journal is
 	// placed alone first, and joins the other topics only if it has to move.
 	if i := slices.IndexFunc(topics, func(t *topicModel) bool { return t.isJournal && t.planned() }); i >= 0 {
 		alone := *problem
 		alone.Balance = nil
-		solve(c, &alone, topics[i:i+1], (*topicModel).planned)
+		onlyJournal := topics[i : i+1]
+		solve(c, &alone, onlyJournal, (*topicModel).planned)
 	}
 	solution, placed := solve(c, problem, topics, countsAsLoad)
 	addObstacles(c, placed, solution.Balance, shortfall)
@@ -115,7 +116,7 @@ func acceptPlacement(c *clusterModel, problem *placement.Problem, t *topicModel,
 		return true
 	}
 	storeReplicaLists(c, t, s.Replicas)
-	if !t.planned() {
+	if onlyLeadersMove := !t.planned(); onlyLeadersMove {
 		return true
 	}
 	if again := adjustForWaits(c, t, s.Unrepaired); again {
@@ -143,9 +144,9 @@ func storeReplicaLists(c *clusterModel, t *topicModel, chosen [][]int16) {
 	}
 }
 
-// adjustForWaits notes in the topic which partitions must wait, and which need other brokers so that they do not have
-// to. It reports whether the topic must be placed again. It stops at the first step that says so, since the later
-// steps would judge lists that are about to be discarded.
+// adjustForWaits notes in the topic which partitions must wait, and which must go to other brokers instead. It reports
+// whether the topic must be placed again. In that case it skips the remaining checks, which would judge lists that
+// are about to be discarded.
 func adjustForWaits(c *clusterModel, t *topicModel, unrepaired []int32) (again bool) {
 	if len(unrepaired) > 0 {
 		awaitSpace(t, unrepaired)
@@ -195,7 +196,8 @@ func awaitSync(topo *topology, t *topicModel) (again bool) {
 		if !losesLastElectable {
 			continue
 		}
-		if lagging := topo.online(p, t.after[i]); len(lagging) > 0 && t.awaitsSync[p.ID] == nil {
+		lagging := topo.online(p, t.after[i]) // None of these replicas is electable, so all that are online lag.
+		if len(lagging) > 0 && t.awaitsSync[p.ID] == nil {
 			if t.awaitsSync == nil {
 				t.awaitsSync = map[int32][]state.BrokerID{}
 			}

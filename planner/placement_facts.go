@@ -77,6 +77,7 @@ func remainingTopics(c *clusterModel, topics []*topicModel, b *brokerModel) (rem
 	if !b.drains {
 		return remaining
 	}
+	isMerge := c.scope.ByKeys
 	usesBroker := func(replicas []state.BrokerID) bool { return slices.Contains(replicas, b.ID) }
 	for _, t := range topics {
 		lacksSpace := !b.Alive && len(t.awaitsSpace) > 0 // The lack of space has its own finding.
@@ -87,7 +88,7 @@ func remainingTopics(c *clusterModel, topics []*topicModel, b *brokerModel) (rem
 		switch {
 		case len(t.errors) > 0, t.role == roleBroken:
 			remaining.WithErrors = append(remaining.WithErrors, t.name)
-		case t.unmoved && !c.scope.ByKeys: // Except in a merge, an unmovable topic is reported with an error.
+		case t.unmoved && !isMerge: // Except in a merge, an unmovable topic is reported with an error.
 			remaining.WithErrors = append(remaining.WithErrors, t.name)
 		case t.isExcluded():
 			// A topic needs no block to leave a dead broker, so the missing block matters only for drain = true.
@@ -123,22 +124,14 @@ func stuckPartitions(
 	if b.staysUnregistered() {
 		collect(findings.Unregistered, func(t *topicModel, i int) bool { return t.planned() && stays(t, i) })
 	}
-	awaits := func(t *topicModel, i int) bool {
-		return t.planned() && slices.Contains(t.awaitsRestart[int32(i)], b.ID)
-	}
 	if b.isRestarting() {
 		collect(findings.Restarting, func(t *topicModel, i int) bool {
-			return awaits(t, i) && !needsRackOf(c.topology, t, b)
+			// A partition that also needs the broker's rack belongs under UnknownRack.
+			return awaitsRestartOf(t, i, b) && !needsRackOf(c.topology, t, b)
 		})
 	}
 	if b.hasUnknownRack() && !b.drains && !b.Unregistered {
-		collect(findings.UnknownRack, func(t *topicModel, i int) bool {
-			if t.awaitsRestart[int32(i)] != nil {
-				return awaits(t, i) && needsRackOf(c.topology, t, b)
-			}
-			followsRules := t.planned() && t.startsMoves()
-			return followsRules && t.rules.Partitions[i].Frozen && stays(t, i)
-		})
+		collect(findings.UnknownRack, func(t *topicModel, i int) bool { return isStuckForUnknownRack(c, t, i, b) })
 	}
 	if b.Alive && b.demoted {
 		collect(findings.NoOtherLeader, func(t *topicModel, i int) bool { return c.firstAlive(t.after[i]) == b.ID })
@@ -146,7 +139,11 @@ func stuckPartitions(
 	if b.drains || len(b.logDirBlocks) > 0 {
 		collect(findings.PinOutOfScope, func(t *topicModel, i int) bool {
 			hasPinOutsideScope := t.role == rolePassive && !t.unmoved && t.isPinned(int32(i))
-			return hasPinOutsideScope && stays(t, i) && (b.drains || b.evicts(&t.live.Partitions[i]))
+			if !hasPinOutsideScope || !stays(t, i) {
+				return false
+			}
+			mustLeave := b.drains || b.evicts(&t.live.Partitions[i])
+			return mustLeave
 		})
 	}
 	isBeingEmptied := b.drains || b.noNewReplicas
@@ -156,6 +153,23 @@ func stuckPartitions(
 		})
 	}
 	return stuck
+}
+
+// awaitsRestartOf reports whether a partition stays as it is until a broker is back.
+func awaitsRestartOf(t *topicModel, partition int, b *brokerModel) bool {
+	return t.planned() && slices.Contains(t.awaitsRestart[int32(partition)], b.ID)
+}
+
+// isStuckForUnknownRack reports whether a partition counts as stuck because of b, whose rack is unknown.
+func isStuckForUnknownRack(c *clusterModel, t *topicModel, partition int, b *brokerModel) bool {
+	if awaitsSomeBroker := t.awaitsRestart[int32(partition)] != nil; awaitsSomeBroker {
+		return awaitsRestartOf(t, partition, b) && needsRackOf(c.topology, t, b)
+	}
+	if !t.planned() || !t.startsMoves() {
+		return false
+	}
+	// Frozen does not say why the list must stay. If the list has this broker, the unknown rack is taken as the cause.
+	return t.rules.Partitions[partition].Frozen && slices.Contains(t.after[partition], b.ID)
 }
 
 func logDirFacts(c *clusterModel, l *layout, p *plans.Plan) (facts findings.PlacedLogDirs) {
@@ -173,7 +187,8 @@ func logDirFacts(c *clusterModel, l *layout, p *plans.Plan) (facts findings.Plac
 	return facts
 }
 
-// topicFacts returns the partitions of a planned topic that do not end as its rules ask.
+// topicFacts returns the partitions of a planned topic that do not end as its rules ask. A leader place is
+// where the topic prefers its leaders, such as a rack.
 func topicFacts(c *clusterModel, t *topicModel) findings.PlacedTopic {
 	topo := c.topology
 	facts := findings.PlacedTopic{Name: t.name, Rules: t.want, LaggingLeaders: laggingLeaders(topo, t)}
@@ -188,9 +203,10 @@ func topicFacts(c *clusterModel, t *topicModel) findings.PlacedTopic {
 	if !t.outOfScope {
 		lacksPlace := func(i int) bool { return !hasPreferredPlace(topo, t.rules, t.after[i]) }
 		facts.WithoutLeaderPlace = t.partitionsWhere(lacksPlace)
-		facts.LeaderPlaceIsClosed = !slices.ContainsFunc(topo.brokers, func(b brokerModel) bool {
+		hasUsableBrokerInPlace := slices.ContainsFunc(topo.brokers, func(b brokerModel) bool {
 			return hasPreferredPlace(topo, t.rules, []state.BrokerID{b.ID}) && !b.drains && c.allows(t.want, &b)
 		})
+		facts.LeaderPlaceIsClosed = !hasUsableBrokerInPlace
 	}
 	// Keeping a replica in the required place can take further moves, which a topic outside of the scope cannot start.
 	if t.role == rolePassive && t.want.Leaders.Required {

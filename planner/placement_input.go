@@ -17,6 +17,7 @@ func placementBrokers(c *clusterModel, topics []*topicModel) []placement.Broker 
 	out := make([]placement.Broker, len(c.brokers))
 	for i := range c.brokers {
 		b := &c.brokers[i]
+		// A broker with noNewReplicas is passed as draining, so that it gets none. Partition.Stays keeps those it has.
 		out[i] = placement.Broker{
 			Rack:         b.rackIndex,
 			Alive:        b.Alive,
@@ -65,7 +66,7 @@ func addStorage(c *clusterModel, t *topicModel, partitions []placement.Partition
 		partitions[i].LogDirs = placementLogDirs(c, &t.live.Partitions[i])
 	}
 	for _, id := range t.unbalanced {
-		partitions[id].Movable = false
+		partitions[id].Movable = false // The balance block tried to move this partition, but its copies did not fit.
 	}
 	useRegrownSizes(c, t, partitions)
 }
@@ -113,7 +114,11 @@ func newTopicInput(c *clusterModel, t *topicModel, balance *placement.Balance) *
 		Eligible: eligible,
 		Unusable: c.brokersWhere(func(b *brokerModel) bool {
 			isAllowed := !b.Unregistered && c.allows(t.want, b)
-			return isAllowed && c.whyIneligible(t.want, b) != usable && !slices.Contains(eligible, b.index)
+			if !isAllowed || c.whyIneligible(t.want, b) == usable {
+				return false
+			}
+			isEligibleAfterRestart := slices.Contains(eligible, b.index)
+			return !isEligibleAfterRestart
 		}),
 		EvenReplicas:    in.want.Replicas.Balance == config.BalanceTopic,
 		EvenLeaders:     in.want.Leaders.Balance == config.BalanceTopic,
@@ -186,7 +191,7 @@ func (in *topicInput) partition(id int) placement.Partition {
 	topo := in.cluster.topology
 	p := placement.Partition{RF: in.newFactor, Leader: -1, Size: unknownSize}
 	p.Movable = in.balance != nil
-	p.Urgent = in.duringRestart
+	p.Urgent = in.duringRestart // A new partition does not wait for the broker. For an existing one, p is replaced.
 	pin, pinned := in.want.Replicas.Pin[int32(id)]
 	if live := in.topic.livePartitions(); id < len(live) {
 		isHeldByPin := pinned && in.pinMustWait(int32(id), pin)
@@ -228,7 +233,9 @@ func (in *topicInput) ownBounds(p *placement.Partition, id int32, pinned bool) [
 	topo := in.cluster.topology
 	followsRules := in.topic.choosesBrokers(id)
 	hasUnknownRack := followsRules && !pinned && slices.ContainsFunc(p.Replicas, in.lacksRackOf)
-	movesForOtherReason := p.Replicas != nil && !followsRules && !p.Frozen
+	exists := p.Replicas != nil
+	// A drain, for example, can move a partition although this plan does not apply the topic's rules to it.
+	movesForOtherReason := exists && !followsRules && !p.Frozen
 	switch {
 	case p.Frozen && !p.Movable: // A partition that cannot move needs no bounds.
 		return nil
@@ -265,14 +272,16 @@ func (in *topicInput) onlyEvacuates(live *state.Partition, pin []state.BrokerID)
 	before := live.Target()
 	mustLeave := func(id state.BrokerID) bool { return in.mustLeave(live, id) }
 	canStay := func(id state.BrokerID) bool { return !mustLeave(id) }
-	if in.cluster.scope.ByKeys && slices.ContainsFunc(pin, mustLeave) {
+	isMerge := in.cluster.scope.ByKeys
+	if isMerge && slices.ContainsFunc(pin, mustLeave) {
 		return false // This partition stays, so that a merge can still move the topic's other partitions.
 	}
-	isUnknown := func(id state.BrokerID) bool { return in.cluster.broker(id).Unregistered }
-	keepsLeaderIfPossible := slices.Index(pin, before[0]) == 0 || mustLeave(before[0])
+	isUnregistered := func(id state.BrokerID) bool { return in.cluster.broker(id).Unregistered }
+	preferredLeader := before[0]
+	keepsLeaderIfPossible := slices.Index(pin, preferredLeader) == 0 || mustLeave(preferredLeader)
 	keepsOthers := !slices.ContainsFunc(state.Without(before, pin), canStay)
-	addsUnknown := slices.ContainsFunc(state.Without(pin, before), isUnknown)
-	return len(pin) == len(before) && keepsLeaderIfPossible && keepsOthers && !addsUnknown
+	addsUnregistered := slices.ContainsFunc(state.Without(pin, before), isUnregistered)
+	return len(pin) == len(before) && keepsLeaderIfPossible && keepsOthers && !addsUnregistered
 }
 
 // declaresRacks reports whether the plan follows a declared rule that moves replicas between racks.
@@ -316,8 +325,8 @@ func (in *topicInput) existing(live *state.Partition, pinned bool) placement.Par
 		}
 	}
 	onCordoned := slices.ContainsFunc(p.Stays, func(at int16) bool { return c.brokers[at].Cordoned })
-	isStable := p.Leader >= 0 && !live.InFlight()
-	canMove := !isBlocked && !onCordoned && isStable
+	hasLeader := p.Leader >= 0
+	canMove := !isBlocked && !onCordoned && hasLeader && !live.InFlight()
 	p.Movable = canMove && in.balance != nil && isMeasured(live, in.balance.Measures...)
 	return p
 }
@@ -329,6 +338,7 @@ func (in *topicInput) startingPoint(live *state.Partition, pinned bool) placemen
 	replicas := withOrderedSuccessors(c.topology, in.topic, live, live.Target())
 	rf := len(replicas)
 	repair := repairOf(c, in.topic, live)
+	// An urgent partition does not wait for a restarting broker. Only such a broker can be both down and eligible.
 	isUrgent := in.duringRestart && (pinned || repair != nil || in.topic.urgent[live.ID])
 	isAwaited := func(b *brokerModel) bool { return !isUrgent && !b.Alive && in.rules.IsEligible(b.index) }
 	getsDeclaredFactor := in.want.ReplicationFactor > 0 && !pinned && in.topic.changesFactor(live.ID)

@@ -13,7 +13,7 @@ import (
 func CheckPolicies(d *config.Desired, p *plans.Plan, s *state.Snapshot) []diag.Diagnostic {
 	c := newClusterModel(d, s)
 	// Make exempts undeclared topics from policies. A plan from another configuration gets no such exemption,
-	// because d may consist of nothing but policies.
+	// because d may consist of nothing but policies. A plan is d's own only if d asks for all of its changes.
 	isOwnPlan := p.Config.Digest == d.Digest && Undeclared(d, p) == ""
 	var topics []*topicModel
 	isChanged := map[string]bool{}
@@ -28,11 +28,12 @@ func CheckPolicies(d *config.Desired, p *plans.Plan, s *state.Snapshot) []diag.D
 	}
 	for i := range d.Topics {
 		want := &d.Topics[i]
-		if p.InheritedChange(want.Name) != nil && !isChanged[want.Name] && s.Topic(want.Name) != nil {
+		inheritsNewDefaults := p.InheritedChange(want.Name) != nil
+		if inheritsNewDefaults && !isChanged[want.Name] && s.Topic(want.Name) != nil {
 			topics = append(topics, &topicModel{name: want.Name, live: s.Topic(want.Name), want: want})
 		}
 	}
-	after := newReplay(c.snapshot, c.topology).snapshotAfter(p)
+	after := replayAfterMovesInFlight(c.snapshot, c.topology).snapshotAfter(p)
 	return evaluatePolicies(c, topics, p, p.FindingsForPolicies(), after)
 }
 
@@ -50,7 +51,7 @@ func FailuresAsDeclared(d *config.Desired, s *state.Snapshot, checks []PolicyChe
 	p := Make(d, s, Options{OnlyEdits: true, Scope: plans.Only(addresses...)})
 	p.Steps = plans.Order(p)
 	c := newClusterModel(d, s)
-	after := newReplay(c.snapshot, c.topology).snapshotAfter(p)
+	after := replayAfterMovesInFlight(c.snapshot, c.topology).snapshotAfter(p)
 	failures := map[PolicyCheck][]diag.Diagnostic{}
 	for _, check := range checks {
 		t := &topicModel{name: check.Topic, live: after.Topic(check.Topic), want: d.Topic(check.Topic)}

@@ -19,13 +19,7 @@ import (
 // declared or deleted topic, and a policy about the whole plan once. It also warns of unused policies and of an
 // allow_data_loss that nothing needs.
 func addPolicyFailures(c *clusterModel, topics []*topicModel, p *plans.Plan, after *state.Snapshot, r *diagnostics) {
-	topics = lists.Filter(topics, func(t *topicModel) bool {
-		hasBlock := c.config.Topic(t.name) != nil // Unlike roleDeclared, this includes topics outside of the scope.
-		inheritsChange := hasBlock && t.live != nil && p.InheritedChange(t.name) != nil
-		hasOwnChange := t.change != nil && (hasBlock || t.role == roleAbsent)
-		isCovered := t.role == roleDeclared || hasOwnChange || inheritsChange
-		return isCovered && len(t.errors) == 0
-	})
+	topics = lists.Filter(topics, func(t *topicModel) bool { return isSubjectToPolicies(c, t, p) })
 	warnUnusedPolicies(c.config, r)
 	for _, t := range topics {
 		losesData := t.change != nil && t.change.LosesData()
@@ -38,13 +32,23 @@ func addPolicyFailures(c *clusterModel, topics []*topicModel, p *plans.Plan, aft
 	r.list = append(r.list, evaluatePolicies(c, topics, p, r.list, after)...)
 }
 
+// isSubjectToPolicies reports whether policies check a topic. They check every declared topic in the scope. They check
+// other declared topics and absent topics only if the plan changes them. They skip topics with errors.
+func isSubjectToPolicies(c *clusterModel, t *topicModel, p *plans.Plan) bool {
+	isDeclaredInScope := t.role == roleDeclared
+	hasBlock := c.config.Topic(t.name) != nil
+	inheritsChange := hasBlock && t.live != nil && p.InheritedChange(t.name) != nil
+	hasOwnChange := t.change != nil && (hasBlock || t.role == roleAbsent)
+	return (isDeclaredInScope || hasOwnChange || inheritsChange) && len(t.errors) == 0
+}
+
 // evaluatePolicies returns the diagnostics of all policies for a plan and the given topics. The argument
 // warnings has the plan's diagnostics so far.
 func evaluatePolicies(
 	c *clusterModel, topics []*topicModel, p *plans.Plan, warnings []diag.Diagnostic, after *state.Snapshot,
 ) (out []diag.Diagnostic) {
 	totals := policyPlan(p)
-	allRisks, risks := riskCodesOf(warnings)
+	allRisks, risksByTopic := riskCodesOf(warnings)
 	totals.Risks = state.NotNil(allRisks)
 	for i := range c.config.Policies {
 		if policy := &c.config.Policies[i]; policy.OfPlan && appliesToPlan(policy, topics, p) {
@@ -62,10 +66,10 @@ func evaluatePolicies(
 			if input == nil {
 				input = &config.PolicyInput{
 					Topic:  policyTopic(c, t, after.Topic(t.name)),
-					Change: wholePolicyChange(t, p.InheritedChange(t.name), risks[t.name]),
+					Change: wholePolicyChange(t, p.InheritedChange(t.name), risksByTopic[t.name]),
 					Plan:   totals,
 				}
-				input.Convert()
+				input.Convert() // All policies share one conversion to HCL values.
 			}
 			out = append(out, evaluateForTopic(c, t, policy, *input, p.Scope)...)
 		}
@@ -135,7 +139,7 @@ func policyEdits(p *plans.Plan) *config.PolicyEdits {
 }
 
 // evaluateForTopic returns the diagnostics of a policy for one topic. A failure that the topic had before is only
-// a warning, unless the plan changes a value that the condition reads.
+// a warning, unless the plan deletes the topic or changes a value that the condition reads.
 func evaluateForTopic(
 	c *clusterModel, t *topicModel, policy *config.Policy, input config.PolicyInput, scope plans.Scope,
 ) []diag.Diagnostic {
@@ -148,14 +152,14 @@ func evaluateForTopic(
 	if failedBefore && !scope.Has(plans.TopicAddress(t.name)) {
 		return nil // A topic outside of the scope must not stop a drain.
 	}
-	isOldFailure := failedBefore && input.Change.Action != string(plans.Delete)
+	isDeleted := input.Change.Action == string(plans.Delete)
 	for i := range failures {
 		d := &failures[i]
 		isViolation := d.Code == "policy" // Any other code is an error in the policy itself.
 		switch {
 		case !isViolation && d.Topic != "":
 			d.Detail += fmt.Sprintf(" The policy cannot be evaluated for topic %q.", d.Topic)
-		case isViolation && isOldFailure && policy.ReadsTheSame(unchanged, input):
+		case isViolation && failedBefore && !isDeleted && policy.ReadsTheSame(unchanged, input):
 			d.Severity = diag.SeverityWarning
 		}
 	}
@@ -184,7 +188,8 @@ func policyTopic(c *clusterModel, t *topicModel, after *state.Topic) config.Poli
 		Config:            map[string]string{},
 		ReplicasPerRack:   map[string]int{},
 	}
-	if c.snapshot.NotOffered.Replicas && t.want != nil {
+	hidesReplicas := c.snapshot.NotOffered.Replicas
+	if hidesReplicas && t.want != nil {
 		out.ReplicationFactor = c.declaredFactor(t)
 	}
 	for i := range after.Partitions {
@@ -197,6 +202,7 @@ func policyTopic(c *clusterModel, t *topicModel, after *state.Topic) config.Poli
 	for key, v := range after.Config {
 		out.Config[key] = v.Value
 	}
+	// Policies also see the values that the topic inherits.
 	for _, key := range topicconfig.KnownKeys() {
 		if v, ok := c.configs.value(after.Config, key); ok {
 			out.Config[key] = v

@@ -30,7 +30,8 @@ func suggestPostponement(c *clusterModel, topics []*topicModel, p *plans.Plan, s
 		return postponement{}
 	}
 	causes := lists.Map(p.LogDirMoves, func(m plans.LogDirMove) plans.Address { return m.Cause })
-	hasUrgent := slices.ContainsFunc(topics, func(t *topicModel) bool { return len(t.awaitsSpace) > 0 })
+	hasRepairWithoutSpace := func(t *topicModel) bool { return len(t.awaitsSpace) > 0 }
+	hasUrgent := slices.ContainsFunc(topics, hasRepairWithoutSpace)
 	for _, m := range sim.moves {
 		canWait := causesThatCanWait(c, m)
 		causes = append(causes, canWait...)
@@ -53,7 +54,8 @@ func suggestPostponement(c *clusterModel, topics []*topicModel, p *plans.Plan, s
 			causes = append(causes, plans.EntityAddress(change.Entity))
 		}
 	}
-	return postponement{addresses: plans.Only(causes...).Addresses, refusal: errs[0]}
+	sortedCauses := plans.Only(causes...).Addresses
+	return postponement{addresses: sortedCauses, refusal: errs[0]}
 }
 
 func (w postponement) has(address plans.Address) bool {

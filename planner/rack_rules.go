@@ -48,6 +48,7 @@ func boundsOf(topo *topology, t *topicModel, p *placement.Partition, rf int, ext
 	eligibleIn := t.eligibleIn
 	if len(p.Lost) > 0 || len(extra) > 0 || p.Urgent {
 		// The topic's counts do not apply, because this partition can use other brokers than the rest.
+		// For example, an urgent partition cannot wait for a broker that restarts.
 		eligible := slices.Concat(topo.eligibleFor(p, t.rules), extra)
 		eligibleIn = topo.countByDomain(slices.DeleteFunc(eligible, p.IsDropped))
 	}

@@ -21,15 +21,15 @@ import (
 // checkConfigKeys reports declared configs that the brokers do not have. That is an error if the snapshot has the
 // complete list of config keys, and otherwise at most a warning.
 func checkConfigKeys(c *clusterModel, t *topicModel, r *diagnostics) {
-	complete := c.snapshot.TopicConfigKeys
+	allKeys := c.snapshot.TopicConfigKeys // It is nil if the complete list is unknown.
 	for _, key := range slices.Sorted(maps.Keys(t.want.Config)) {
-		if _, shown := orEmpty(t.live).Config[key]; shown || slices.Contains(complete, key) {
+		if _, shown := orEmpty(t.live).Config[key]; shown || slices.Contains(allKeys, key) {
 			continue
 		}
 		at := t.source("config." + key)
 		summary := fmt.Sprintf("Unknown config %q in topic %q", key, t.name)
 		advice := "Remove the line."
-		if meant := topicconfig.SuggestKey(key); slices.Contains(complete, meant) {
+		if meant := topicconfig.SuggestKey(key); slices.Contains(allKeys, meant) {
 			advice = fmt.Sprintf("Did you mean %q?", meant)
 		}
 		switch {
@@ -37,7 +37,7 @@ func checkConfigKeys(c *clusterModel, t *topicModel, r *diagnostics) {
 			t.reject("not_offered", at,
 				fmt.Sprintf("The cluster does not offer %s, which topic %q declares", key, t.name),
 				"No topic shows that config, so it would have no effect. Remove the line.")
-		case complete != nil:
+		case allKeys != nil:
 			t.reject("config_key_unsupported", at, summary,
 				"The brokers of this cluster have no such topic config. "+advice)
 		case seemsToLack(c, key):
@@ -55,6 +55,7 @@ func seemsToLack(c *clusterModel, key string) bool {
 		shown := c.shownKeys()
 		return shown != nil && !slices.Contains(shown, key)
 	}
+	// An older cluster can still have a key that Kafka has since removed. A default for the key would show that.
 	_, inherited := c.configs.inheritance.Inherited(key)
 	return topicconfig.IsRemovedKey(key) && !inherited
 }
@@ -78,8 +79,8 @@ func checkConfigConflicts(c *clusterModel, t *topicModel) {
 	for _, k := range changes {
 		info, exists := topicconfig.KnownKey(k.Name)
 		value, isSet := t.want.Config[k.Name]
-		needsKafka3 := exists && isSet && topicconfig.NeedsKafka3(k.Name, value)
-		if needsKafka3 && runsKafka4(c.snapshot) {
+		isBelowKafka4Min := exists && isSet && topicconfig.NeedsKafka3(k.Name, value)
+		if isBelowKafka4Min && runsKafka4(c.snapshot) {
 			t.reject("invalid_config_value", t.source("config."+k.Name),
 				fmt.Sprintf("Invalid value for config %q of topic %q", k.Name, t.name),
 				fmt.Sprintf("Since Kafka 4.0, it must be %.0f or more.", info.Valid.Min))
@@ -93,8 +94,8 @@ func checkConfigConflicts(c *clusterModel, t *topicModel) {
 	}
 }
 
-// runsKafka4 reports whether a cluster's complete list of keys has none that Kafka 4 removed. Without that list, the
-// release is unknown, and the result is false.
+// runsKafka4 reports whether the cluster runs Kafka 4 or later, which shows in the lack of all topic configs that
+// Kafka 4 removed. Without the complete list of keys, the release is unknown, and the result is false.
 func runsKafka4(s *state.Snapshot) bool {
 	return s.TopicConfigKeys != nil && !slices.ContainsFunc(s.TopicConfigKeys, topicconfig.IsRemovedKey)
 }
@@ -165,7 +166,8 @@ func checkHostedFactor(c *clusterModel, t *topicModel) {
 	if t.live == nil || t.want.ReplicationFactor == 0 {
 		return
 	}
-	if live := c.snapshot.HostedFactor(t.live); live > 0 && live != t.want.ReplicationFactor {
+	live := c.snapshot.HostedFactor(t.live)
+	if isKnown := live > 0; isKnown && live != t.want.ReplicationFactor {
 		t.reject("needs_placement", t.source("replication_factor"),
 			fmt.Sprintf("Topic %q has %s, but replication_factor is %d",
 				t.name, phrase.Count(live, "replica"), t.want.ReplicationFactor),

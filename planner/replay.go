@@ -37,8 +37,8 @@ func replayFrom(s *state.Snapshot, topo *topology) *replay {
 	}
 }
 
-// newReplay returns a replay that begins with the state after all moves in flight.
-func newReplay(s *state.Snapshot, topo *topology) *replay {
+// replayAfterMovesInFlight returns a replay that begins with the state after all moves in flight.
+func replayAfterMovesInFlight(s *state.Snapshot, topo *topology) *replay {
 	r := replayFrom(s, topo)
 	for i := range s.Topics {
 		t := &s.Topics[i]
@@ -59,7 +59,8 @@ func (r *replay) topic(name string) *state.Topic {
 	return r.start.Topic(name)
 }
 
-// mutableTopic returns a copy of a topic that can be changed, or nil.
+// mutableTopic returns the replay's own copy of a topic, which the caller can change. It returns nil if the topic
+// does not exist.
 func (r *replay) mutableTopic(name string) *state.Topic {
 	t, ok := r.changed[name]
 	if !ok && r.topic(name) != nil {
@@ -125,6 +126,7 @@ func (r *replay) move(kind plans.Kind, p *state.Partition, m plans.Move) {
 		r.beforeDemotion[m.Key()] = p.Replicas
 		p.Replicas = m.After
 	}
+	// Both a demotion and an election make the first replica the leader, if it is in sync.
 	if slices.Contains(p.ISR, p.Replicas[0]) {
 		p.Leader = p.Replicas[0]
 	}
@@ -169,7 +171,8 @@ func (r *replay) setReplicas(p *state.Partition, on []state.BrokerID) {
 	p.Adding = nil
 	p.Removing = nil
 	p.ELR = nil
-	if len(p.Offline) > 0 || slices.ContainsFunc(on, func(b state.BrokerID) bool { return !r.topology.broker(b).Alive }) {
+	isDown := func(b state.BrokerID) bool { return !r.topology.broker(b).Alive }
+	if len(p.Offline) > 0 || slices.ContainsFunc(on, isDown) {
 		p.ISR = r.topology.online(p, on)
 		p.Offline = state.Without(on, p.ISR)
 	}

@@ -41,7 +41,8 @@ func checkSteps(replayed *replay, steps []plans.Step) (violations []violation) {
 	// If a later step restores min ISR, the steps are in the wrong order. If the partition stays below min ISR, the
 	// configuration has asked for that.
 	for _, d := range belowMinISR {
-		if replayed.isrSizes(d.step.Topic).meetsMinISR(d.partition) {
+		isRestoredLater := replayed.isrSizes(d.step.Topic).meetsMinISR(d.partition)
+		if isRestoredLater {
 			fail(d.step, fmt.Sprintf("leaves partition %d with fewer in-sync replicas than min.insync.replicas", d.partition))
 		}
 	}

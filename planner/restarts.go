@@ -18,7 +18,8 @@ import (
 func eligibleOnceBack(c *clusterModel, t *topicModel) []int16 {
 	return c.brokersWhere(func(b *brokerModel) bool {
 		if b.isRestarting() {
-			return t.live != nil && c.allows(t.want, b) && !needsRackOf(c.topology, t, b)
+			topicExists := t.live != nil
+			return topicExists && c.allows(t.want, b) && !needsRackOf(c.topology, t, b)
 		}
 		return c.whyIneligible(t.want, b) == usable
 	})
@@ -45,9 +46,11 @@ func findUrgent(c *clusterModel, t *topicModel) (again bool) {
 	return again
 }
 
-// cannotWait reports whether a partition's change cannot wait for a restarting broker. Such a change restores writes,
-// moves data off a nearly full disk, or shrinks the list to brokers that are down. A list also cannot wait if it
-// shrinks to one replica while its preferred leader is down.
+// cannotWait reports whether a partition's change cannot wait for a restarting broker. That is so in four cases:
+//   - The change only removes replicas, and all the remaining ones are down.
+//   - The change only removes replicas, leaves just one, and the present preferred leader is down.
+//   - The change adds a replica, and restores writes.
+//   - The change adds a replica, and moves data off a nearly full disk.
 func cannotWait(c *clusterModel, t *topicModel, p *state.Partition) bool {
 	before, after := p.Target(), t.after[p.ID]
 	added := state.Without(after, before)
@@ -62,7 +65,8 @@ func cannotWait(c *clusterModel, t *topicModel, p *state.Partition) bool {
 		freesSpace := c.broker(id).Alive && p.Size.Bytes > 0
 		return freesSpace && (isNearlyFull || spaceNeededSoon(c, id) > 0)
 	}
-	onlineAfter := c.countOnline(p, state.Without(after, added)) + len(added)
+	kept := state.Without(after, added)
+	onlineAfter := c.countOnline(p, kept) + len(added)
 	restoresWrites := needOf(c, t, p, c.countOnline(p, before), onlineAfter).Unwritable
 	return restoresWrites || slices.ContainsFunc(state.Without(before, after), relievesFullDisk)
 }
@@ -113,9 +117,12 @@ func needsBroker(topo *topology, t *topicModel, p *state.Partition, b *brokerMod
 		return true
 	case isInOld && !topo.broker(p.Leader).Alive:
 		return true // There is nothing to copy from.
-	case !needsRackOf(topo, t, b):
+	}
+	// The only other reason to wait is that the broker's rack is unknown.
+	if !needsRackOf(topo, t, b) {
 		return false
-	case isInOld:
+	}
+	if isInOld {
 		// The broker could be in any rack, so no rack can safely gain or lose a replica.
 		return !slices.Equal(topo.countByDomain(topo.indexes(before)), topo.countByDomain(topo.indexes(after)))
 	}

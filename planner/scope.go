@@ -106,10 +106,10 @@ func suggestTarget(d *config.Desired, declared []plans.Address, target string) s
 		known = append(known, string(address))
 	}
 	known = lists.SortedUnique(known)
-	for _, kind := range slices.Backward(plans.TargetPrefixes()) { // Topics come first.
-		globs, err := d.ExpandTargets([]string{kind + target})
+	for _, prefix := range slices.Backward(plans.TargetPrefixes()) { // "topic." sorts last, and is tried first.
+		globs, err := d.ExpandTargets([]string{prefix + target})
 		if err == nil && len(addressesMatching(declared, globs)) > 0 {
-			return "Did you mean " + phrase.ShellWord(kind+target) + "? "
+			return "Did you mean " + phrase.ShellWord(prefix+target) + "? "
 		}
 	}
 	return cmp.Or(phrase.DidYouMeanAs("%s", target, known), phrase.DidYouMeanAs("%s", "topic."+target, known))
@@ -133,7 +133,8 @@ func affectedBy(d *config.Desired, scope plans.Scope) plans.Scope {
 	addresses := slices.Clone(scope.Addresses)
 	for _, address := range scope.Addresses {
 		if g, ok := address.Grantee(); ok {
-			addresses = append(addresses, plans.AccessAddress(config.Grantee{Principal: g.Principal}))
+			inTopFolder := config.Grantee{Principal: g.Principal} // It has no team.
+			addresses = append(addresses, plans.AccessAddress(inTopFolder))
 		}
 		addresses = append(addresses, plans.TeamAddress(address.Team(d)))
 	}
@@ -154,6 +155,7 @@ func warnPartial(c *clusterModel, topics []*topicModel, p *plans.Plan, r *diagno
 	}
 	staysUndrained := func(b *brokerModel) bool {
 		isOnBroker := func(t *topicModel) bool { return t.live != nil && t.live.HasReplicasOn(b.ID) }
+		// A broker whose drain is outside of the scope has noNewReplicas set.
 		return b.noNewReplicas && slices.ContainsFunc(topics, isOnBroker)
 	}
 	if undrained := c.brokersWhere(staysUndrained); len(undrained) > 0 {

@@ -13,6 +13,7 @@ import (
 // changes.
 
 // topicKeys says which settings of an existing topic a plan can change, if its scope is limited to keys.
+// topicModel.keys is nil if there is no such limit.
 type topicKeys struct {
 	configs map[string]bool
 	// factor has the partitions that get the declared replication factor.
@@ -39,14 +40,16 @@ func limitToKeys(scope plans.Scope, t *topicModel) {
 			t.keys.configs[key.Item] = true
 		}
 	}
+	hasFactorOfWholeTopic := has(plans.FieldReplicationFactor, "")
 	for _, p := range t.live.Partitions {
-		if has(plans.FieldReplicationFactor, "") || has(plans.FieldReplicationFactor, strconv.Itoa(int(p.ID))) {
+		if hasFactorOfWholeTopic || has(plans.FieldReplicationFactor, strconv.Itoa(int(p.ID))) {
 			t.keys.factor[p.ID] = true
 		}
 	}
 	want := *t.want
 	want.Config = maps.Clone(want.Config)
 	maps.DeleteFunc(want.Config, func(name, _ string) bool { return !t.keys.configs[name] })
+	// For the next two numbers, 0 means "not declared", so the topic keeps its live value.
 	if !has(plans.FieldPartitions, "") {
 		want.Partitions = 0
 	}
@@ -89,7 +92,7 @@ func (t *topicModel) choosesBrokers(partition int32) bool {
 // grows reports whether the plan adds partitions to the topic, or creates it.
 func (t *topicModel) grows() bool { return t.partitionCount() > len(t.livePartitions()) }
 
-// brokerWithin returns a broker's block without what is outside of a scope.
+// brokerWithin returns a copy of a broker's block that asks only for the changes in a scope.
 func brokerWithin(scope plans.Scope, b config.Broker) config.Broker {
 	has := func(field plans.Field, logDir string) bool { return scope.HasKey(plans.BrokerKey(b.ID, field, logDir)) }
 	b.Drain = b.Drain && has(plans.FieldDrain, "")

@@ -30,7 +30,8 @@ func newScopedModel(d *config.Desired, s *state.Snapshot, scope plans.Scope) (*c
 		t.unmoved = scope.IsUnmoved(t.name)
 		// An unmoved topic leaves the scope as a whole, because its other settings can depend on its moves. A merge
 		// keeps the topic, since it checks each setting separately.
-		leavesScope := t.unmoved && !scope.ByKeys
+		isMerge := scope.ByKeys
+		leavesScope := t.unmoved && !isMerge
 		if !scope.Has(plans.TopicAddress(t.name)) || leavesScope {
 			excludeFromScope(c, t)
 		}
@@ -66,22 +67,24 @@ func excludeFromScope(c *clusterModel, t *topicModel) {
 		t.role = roleBroken
 		return
 	}
-	onChangedBroker := slices.ContainsFunc(c.config.Brokers, func(b config.Broker) bool {
+	isOnBrokerInScope := slices.ContainsFunc(c.config.Brokers, func(b config.Broker) bool {
 		// A replica that is already leaving counts, so that the plan waits for its move.
 		isOnBroker := func(p state.Partition) bool { return slices.Contains(p.Replicas, b.ID) }
 		return c.scope.Has(plans.BrokerAddress(b.ID)) && slices.ContainsFunc(t.livePartitions(), isOnBroker)
 	})
-	canBeMoved := onChangedBroker || c.config.Balance != nil
+	canBeMoved := isOnBrokerInScope || c.config.Balance != nil
 	switch {
 	case t.live == nil, !canBeMoved:
 		t.role = roleUnmanaged
 		t.want = nil
-	case t.role == roleAbsent:
+	case t.role == roleAbsent: // This plan does not delete the topic, so a drain must move it.
 		t.role = roleLeavesDraining
 	default:
+		// The topic keeps its placement rules, but its partition count and replication factor stay as they are.
+		const notDeclared = 0
 		rules := *t.want
-		rules.Partitions = 0
-		rules.ReplicationFactor = 0
+		rules.Partitions = notDeclared
+		rules.ReplicationFactor = notDeclared
 		t.role = rolePassive
 		t.want = &rules
 	}

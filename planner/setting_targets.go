@@ -17,8 +17,8 @@ import (
 
 // This file handles a -target that names one setting, such as topic.orders:retention.ms.
 
-// settingsMatching returns the keys that a target with a setting names. Both arguments are globs. Only topics that
-// exist and stay have settings, so such a target neither creates nor deletes a topic.
+// settingsMatching returns the keys that match the target ADDRESS:SETTING. Both parts are globs. Only topics that
+// exist and are declared have settings, so such a target neither creates nor deletes a topic.
 func settingsMatching(d *config.Desired, s *state.Snapshot, address, setting string) (keys []plans.Key) {
 	if setting == "min_insync_replicas" {
 		setting = state.MinISRConfig
@@ -62,21 +62,26 @@ func settingsOf(t *topicModel, named string) (keys []plans.Key) {
 // target of the replication factor. The arguments factor and minISR are the values after the plan.
 func missingTargetForMinISR(c *clusterModel, t *topicModel, factor, minISR int) string {
 	block := c.declared.Topic(t.name)
-	if t.keys == nil || c.scope.ByKeys || block == nil {
+	isWholeTopicInScope := t.keys == nil
+	isMerge := c.scope.ByKeys
+	if isWholeTopicInScope || isMerge || block == nil {
 		return ""
 	}
 	declaredMinISR, err := strconv.Atoi(block.Config[state.MinISRConfig])
+	declaresMinISR := err == nil
+	isFactorInScope := len(t.keys.factor) > 0
 	switch {
-	case len(t.keys.factor) == 0 && block.ReplicationFactor >= minISR:
+	case !isFactorInScope && block.ReplicationFactor >= minISR:
 		return plans.TopicKey(t.name, plans.FieldReplicationFactor, "").Target()
-	case err == nil && declaredMinISR <= factor:
+	case declaresMinISR && declaredMinISR <= factor:
 		return plans.TopicKey(t.name, plans.FieldConfig, state.MinISRConfig).Target()
 	}
 	return ""
 }
 
-// checkPartialLosses refuses a setting that deletes records, if its target leaves out another retention config that
-// is not as declared. allow_data_loss covers only the configs as they are declared. A merge makes its own check.
+// checkPartialLosses refuses a -target that deletes records, but applies only some of the retention configs that
+// differ. allow_data_loss covers the declared configs together, and a mix of live and declared values can delete more.
+// A merge makes its own check.
 func checkPartialLosses(d *config.Desired, s *state.Snapshot, p *plans.Plan, r *diagnostics) {
 	refuse := func(other plans.Key, at diag.Source) {
 		r.failAbout(other.Address, plans.ValueUnsafe, at,
@@ -98,7 +103,11 @@ func checkPartialLosses(d *config.Desired, s *state.Snapshot, p *plans.Plan, r *
 		var whole plans.Plan // Its scope is unlimited, so it gets all differences of the block.
 		addValueChange(&whole, s, d.ValueBlock(c.Entity), "")
 		for e := range whole.Edits() {
-			if !p.Scope.HasKey(e.Key) && state.IsRetentionKey(c.Kind().Key(e.Item).Topic) {
+			if p.Scope.HasKey(e.Key) {
+				continue
+			}
+			topicConfig := c.Kind().Key(e.Item).Topic // Topics inherit log.retention.ms as retention.ms, for example.
+			if state.IsRetentionKey(topicConfig) {
 				refuse(e.Key, c.Source)
 			}
 		}

@@ -25,15 +25,16 @@ type diskPlan struct {
 	blocked []*move
 }
 
-// orderForSpace sets the DiskTurn of the assignments that copy to brokers that are short of disk space.
+// orderForSpace decides in which order copies get space on the tight brokers, and records it in each assignment's
+// DiskTurn. A broker is tight if it lacks the space to start all of its copies at once.
 func orderForSpace(c *clusterModel, topics []*topicModel, layouts []*layout) *diskPlan {
 	disks := &diskPlan{layouts: layouts, moves: map[*plans.Assignment]*logdirs.Move{}}
 	copies := map[state.TopicPartition][]logdirs.Copy{}
 	isTight := lists.Map(layouts, (*layout).IsTight)
 	for i, l := range layouts {
 		for _, r := range l.Replicas {
-			arrivesWithData := r.From == nil && r.Size > 0
-			if isTight[i] && arrivesWithData {
+			isFromOtherBroker := r.From == nil
+			if isTight[i] && isFromOtherBroker && r.Size > 0 {
 				copies[r.TopicPartition] = append(copies[r.TopicPartition], logdirs.Copy{Broker: &l.Broker, Replica: r})
 			}
 		}
@@ -66,29 +67,31 @@ func orderForSpace(c *clusterModel, topics []*topicModel, layouts []*layout) *di
 
 // leaveOutBlocked marks the moves that the next placement must do without, and reports whether it marked any. Only
 // repairs and the balance can be done in part. So it marks their blocked moves, and also the balance's moves that
-// overfill a log dir.
-func (d *diskPlan) leaveOutBlocked(c *clusterModel, topics []*topicModel) (again bool) {
+// overfill a log dir. The mark for a balancing move is an entry in topicModel.unbalanced.
+func (d *diskPlan) leaveOutBlocked(c *clusterModel, topics []*topicModel) (marked bool) {
+	copiesForBalance := func(t *topicModel, partition int32) bool { return t.balanced[partition].Copies > 0 }
 	for _, dir := range d.overfilled() {
 		for _, r := range dir.copies {
 			isFromOtherBroker := r.From == nil
-			if t := topicNamed(topics, r.Topic); isFromOtherBroker && t.balanced[r.Partition].Copies > 0 {
+			t := topicNamed(topics, r.Topic)
+			if isFromOtherBroker && copiesForBalance(t, r.Partition) {
 				t.unbalanced = append(t.unbalanced, r.Partition)
-				again = true
+				marked = true
 			}
 		}
 	}
 	for _, m := range d.blocked {
 		t, id := m.topic, m.assignment.Partition
 		switch {
-		case t.balanced[id].Copies > 0:
+		case copiesForBalance(t, id):
 			t.unbalanced = append(t.unbalanced, id)
-			again = true
+			marked = true
 		case repairOf(c, t, &t.live.Partitions[id]) != nil && t.rules.Partitions[id].Pin == nil:
 			awaitSpace(t, []int32{id})
-			again = true
+			marked = true
 		}
 	}
-	return again
+	return marked
 }
 
 // diskFull is the code of the error about copies for which a broker has too little space.
@@ -126,14 +129,14 @@ func failDiskFull(c *clusterModel, disks *diskPlan, sim *simulation, r *diagnost
 
 // diskFullError returns the error about a broker with too little space. It adds advice to the given detail.
 func diskFullError(c *clusterModel, disks *diskPlan, sim *simulation, b *brokerModel, detail string) diag.Diagnostic {
-	var heldInRack []*topicModel
+	var blockedByRackRule []*topicModel
 	for _, m := range sim.copiesTo(b) {
-		isKnown := slices.Contains(heldInRack, m.topic)
-		if !isKnown && fitsWithoutRackRule(c, disks.layouts, m.topic, m.assignment.Partition, 1) {
-			heldInRack = append(heldInRack, m.topic)
+		isListed := slices.Contains(blockedByRackRule, m.topic)
+		if !isListed && fitsWithoutRackRule(c, disks.layouts, m.topic, m.assignment.Partition, 1) {
+			blockedByRackRule = append(blockedByRackRule, m.topic)
 		}
 	}
-	advice, remedies := fewerRacksAdvice(heldInRack)
+	advice, remedies := fewerRacksAdvice(blockedByRackRule)
 	summary := fmt.Sprintf("Broker %d has too little disk space for this plan", b.ID)
 	detail = strings.TrimSpace(detail + " Free some space, or allow other brokers. " + advice)
 	return newDiagnostic(diag.SeverityError, diskFull, "", diag.Source{}, summary, detail, remedies...)
@@ -183,7 +186,8 @@ func fewerRacksAdvice(topics []*topicModel) (string, []diag.Remedy) {
 	}
 	slices.Sort(names)
 	advice := "Other racks have space, but the rack rule keeps the copies out."
-	if slices.ContainsFunc(topics, func(t *topicModel) bool { return t.want == nil }) {
+	isUndeclared := func(t *topicModel) bool { return t.want == nil }
+	if slices.ContainsFunc(topics, isUndeclared) {
 		advice += " Undeclared topics follow defaults with unmanaged { replicas = \"place\" }."
 	}
 	if slices.ContainsFunc(topics, func(t *topicModel) bool { return t.want != nil && t.want.Replicas.PerRack != nil }) {

@@ -18,7 +18,8 @@ func summarize(p *plans.Plan, topics []*topicModel) (s plans.Summary) {
 		}
 		switch {
 		case t.role == roleDeclared:
-			wasFullyCompared := len(t.errors) == 0 && t.keys == nil
+			hasAllSettingsInScope := t.keys == nil
+			wasFullyCompared := len(t.errors) == 0 && hasAllSettingsInScope
 			if wasFullyCompared && !t.hasWaiting() {
 				s.TopicsUnchanged++
 			}
@@ -46,17 +47,17 @@ func drainedWithoutBlock(c *clusterModel, p *plans.Plan) (names []string) {
 func optimality(
 	c *clusterModel, changes []plans.Change, s *plans.Summary, solution *placement.Solution,
 ) plans.Optimality {
-	leaders := solution.LeaderMovesBound
+	minLeaderMoves := solution.LeaderMovesBound
 	for i := range changes {
 		for _, a := range changes[i].Assignments {
 			if c.broker(a.LeaderBefore).demoted && slices.Contains(a.After, a.LeaderBefore) {
-				leaders++ // Placement's minimum counts only the leaders whose replica leaves.
+				minLeaderMoves++ // Placement's minimum counts only the leaders whose replica leaves.
 			}
 		}
 	}
 	return plans.Optimality{
 		ReplicaCopies: plans.BoundedCount{Planned: s.ReplicasAdded, LowerBound: min(s.ReplicasAdded, solution.CopiesBound)},
-		LeaderMoves:   plans.BoundedCount{Planned: s.LeadersMoved, LowerBound: min(s.LeadersMoved, leaders)},
+		LeaderMoves:   plans.BoundedCount{Planned: s.LeadersMoved, LowerBound: min(s.LeadersMoved, minLeaderMoves)},
 	}
 }
 
@@ -100,7 +101,8 @@ func assumptionsOf(c *clusterModel, topics []*topicModel) plans.Assumptions {
 		ignored := t.ignoredKeys()
 		overrides := t.live.Overrides()
 		for key := range overrides {
-			if topicconfig.IsForeignKey(key, ignored) && t.change.Changed(key) == nil {
+			belongsToOtherTool := topicconfig.IsForeignKey(key, ignored)
+			if belongsToOtherTool && t.change.Changed(key) == nil {
 				delete(overrides, key)
 			}
 		}

@@ -21,8 +21,9 @@ func (c *clusterModel) knowsOwnMoves() bool {
 	return c.ours != nil && !c.snapshot.IsUnread(state.PartJournal)
 }
 
-// demotionOf returns the value of plans.Assignment.Interim for a partition that ends on the given replicas.
-// It is nil unless a broker with leaders = false leads the partition, or is its preferred leader.
+// demotionOf returns the reordered replica list with which a partition changes its leader at once, before any copy
+// (plans.Assignment.Interim). The argument after is the partition's list at the end of the plan.
+// The result is nil unless a broker with leaders = false leads the partition, or is its preferred leader.
 //
 // It is also nil if the list cannot be reordered now:
 //   - the topic has observers,
@@ -79,6 +80,7 @@ func keepInterimLeaders(c *clusterModel, t *topicModel) {
 			continue
 		}
 		const isOurs = true // demotionOf returns nil for the moves of other tools.
+		// If a declaration in the scope asks for the running move, apply waits for the copy anyway.
 		if isAwaited := causeInFlight(c, t, p, isOurs) != ""; !isAwaited {
 			t.after[i] = interim
 		}
@@ -106,8 +108,9 @@ func (c *clusterModel) runningMove(t *topicModel, p *state.Partition) plans.Runn
 	}
 }
 
-// withInheritedCopies returns a snapshot in which inherited copies (see plans.RunningMove) count as being added,
-// instead of lagging. It considers only the copies that are in the target of a running move.
+// withInheritedCopies returns a snapshot in which inherited copies count as being added, instead of lagging. A move
+// inherits the copies of an earlier move that it has replaced, and Kafka shows them as old replicas.
+// The function considers only the copies that are in the target of a running move.
 func withInheritedCopies(s *state.Snapshot, inherited map[state.TopicPartition][]state.BrokerID) *state.Snapshot {
 	kept := map[state.TopicPartition][]state.BrokerID{}
 	for tp, brokers := range inherited {
@@ -123,18 +126,25 @@ func withInheritedCopies(s *state.Snapshot, inherited map[state.TopicPartition][
 // called off with drain = false. That must hold for every broker that the move removes. All old replicas must also be
 // in sync, and able to stay.
 func revertsDrain(c *clusterModel, t *topicModel, p *state.Partition) bool {
-	if !c.ownsMove(t, p) || len(p.Adding) != len(p.Removing) || c.runningMove(t, p).Inherited != nil {
+	changesFactor := len(p.Adding) != len(p.Removing)
+	if !c.ownsMove(t, p) || changesFactor {
 		return false
 	}
-	for _, id := range state.Without(p.Replicas, p.Adding) {
+	if c.runningMove(t, p).Inherited != nil {
+		return false // A cancel would keep the inherited copies, and so raise the replication factor.
+	}
+	isMerge := c.scope.ByKeys
+	oldReplicas := state.Without(p.Replicas, p.Adding)
+	for _, id := range oldReplicas {
 		b := c.broker(id)
 		isBeingEmptied := b.drains || b.noNewReplicas || b.evicts(p)
 		canStay := b.ReplicaState(p) == state.InSync && !b.Cordoned && !isBeingEmptied
 		if !canStay {
 			return false
 		}
-		// drain = false can stay in the files for good. Only a merge or a cordon shows that a drain ends now.
-		endsDrain := c.config.DeclaredBroker(id).Undrain && (c.scope.ByKeys || b.cordons != nil)
+		// drain = false can stay in the files for good. Only a merge or a changing cordon shows that a drain ends now.
+		planChangesCordon := b.cordons != nil
+		endsDrain := c.config.DeclaredBroker(id).Undrain && (isMerge || planChangesCordon)
 		canReturn := endsDrain && c.allows(t.want, b)
 		if slices.Contains(p.Removing, id) && !canReturn {
 			return false

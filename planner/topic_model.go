@@ -33,7 +33,7 @@ type topicModel struct {
 	unmoved bool
 	// hasObservers means that the topic has Confluent's observers. The plan then changes none of its replica lists.
 	hasObservers bool
-	// keys is nil if the scope has the topic's whole declaration.
+	// keys says which of the topic's settings are in the scope. It is nil if the whole declaration is.
 	keys *topicKeys
 
 	// errors lists the errors that keep the plan from changing the topic. validateTopics sets them, and
@@ -174,7 +174,8 @@ func selectTopics(d *config.Desired, s *state.Snapshot) []*topicModel {
 	return out
 }
 
-// assignRole sets the role of the journal or of an undeclared topic.
+// assignRole sets the role of the journal or of an undeclared topic. A topic without a block starts with
+// roleUnmanaged, which is the zero value.
 func (t *topicModel) assignRole(d *config.Desired) {
 	t.isJournal = d.Journal.Topic != "" && t.name == d.Journal.Topic
 	switch {
@@ -232,21 +233,23 @@ func (t *topicModel) factor() int {
 	return t.live.UsualFactor()
 }
 
-// newFactor returns the replication factor of new partitions. If none is declared, it is
+// newFactor returns the replication factor of new partitions. If no declared factor applies, it is
 // that of partition 0, as Kafka demands.
 func (t *topicModel) newFactor() int {
 	if t.want == nil {
 		return t.factor()
 	}
-	getsDeclaredFactor := t.want.ReplicationFactor > 0 && t.changesFactor(0)
+	const firstPartition = 0
+	getsDeclaredFactor := t.want.ReplicationFactor > 0 && t.changesFactor(firstPartition)
 	if getsDeclaredFactor || len(t.livePartitions()) == 0 {
 		return t.factor()
 	}
-	pin, isPinned := t.want.Replicas.Pin[0]
-	if isPinned && (t.keys == nil || t.choosesBrokers(0)) {
+	pin, isPinned := t.want.Replicas.Pin[firstPartition]
+	isPinInScope := t.keys == nil || t.choosesBrokers(firstPartition)
+	if isPinned && isPinInScope {
 		return len(pin)
 	}
-	return len(t.live.Partitions[0].Target())
+	return len(t.live.Partitions[firstPartition].Target())
 }
 
 // orEmpty returns a topic without partitions and configs instead of nil.

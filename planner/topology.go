@@ -53,7 +53,8 @@ func newTopology(d *config.Desired, s *state.Snapshot) *topology {
 
 // addSites groups the racks into sites, and numbers both as domains.
 func (t *topology) addSites(declared config.Sites) {
-	isUnknown := func(rack int16) bool { return int(rack) == len(t.racks) }
+	unknownRack := len(t.racks) // See rackIndex.
+	isUnknown := func(rack int16) bool { return int(rack) == unknownRack }
 	for _, site := range declared {
 		if racks := slices.DeleteFunc(lists.Map(site.Racks, t.rackIndex), isUnknown); len(racks) > 0 {
 			t.sites = append(t.sites, site.Name)
@@ -79,7 +80,8 @@ func (d domain) isSite() bool { return d.kind == "site" }
 // namedDomains yields the sites, and then the racks.
 func (t *topology) namedDomains(yield func(domain) bool) {
 	for i, name := range t.sites {
-		if !yield(domain{index: t.domains.SiteOf(t.racksBySite[i][0]), kind: "site", name: name}) {
+		anyRack := t.racksBySite[i][0]
+		if !yield(domain{index: t.domains.SiteOf(anyRack), kind: "site", name: name}) {
 			return
 		}
 	}
@@ -95,7 +97,7 @@ func (t *topology) isIn(b *brokerModel, d domain) bool {
 	return b.rackIndex == d.index || t.domains.SiteOf(b.rackIndex) == d.index
 }
 
-// knownBrokers returns the brokers that are registered or have a replica, by id.
+// knownBrokers returns the brokers that are registered or have a replica, sorted by id.
 func knownBrokers(s *state.Snapshot) []brokerModel {
 	known := map[state.BrokerID]*brokerModel{}
 	for _, b := range s.Brokers {
@@ -198,7 +200,8 @@ func (t *topology) eligibleFor(p *placement.Partition, rules *placement.Topic) [
 	return lists.Filter(rules.Eligible, func(at int16) bool { return t.brokers[at].Alive })
 }
 
-// firstAlive returns the first live broker of a list, or else the first.
+// firstAlive returns the first live broker of a list. If none is alive, it returns the first broker, or
+// state.NoLeader for an empty list.
 func (t *topology) firstAlive(list []state.BrokerID) state.BrokerID {
 	for _, id := range list {
 		if t.broker(id).Alive {

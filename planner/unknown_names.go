@@ -128,8 +128,8 @@ func canAwaitRack(topo *topology, t *topicModel) bool {
 	keepsCounts := t.live != nil && t.partitionCount() == len(t.live.Partitions) && t.factor() == t.live.UsualFactor()
 	hasLostReplicas := func(b brokerModel) bool { return b.dead && t.live.HasReplicasOn(b.ID) }
 	needsRebuild := slices.ContainsFunc(topo.brokers, hasLostReplicas)
-	canHaveRack := func(b brokerModel) bool { return b.hasUnknownRack() && !b.drains }
-	return keepsCounts && !needsRebuild && slices.ContainsFunc(topo.brokers, canHaveRack)
+	mayBeInRack := func(b brokerModel) bool { return b.hasUnknownRack() && !b.drains }
+	return keepsCounts && !needsRebuild && slices.ContainsFunc(topo.brokers, mayBeInRack)
 }
 
 // warnFutureBrokers names the declared brokers in scope that the plan cannot use yet.
@@ -137,7 +137,8 @@ func warnFutureBrokers(c *clusterModel, r *diagnostics) {
 	var ids []state.BrokerID
 	var at diag.Source
 	for _, b := range futureBrokers(c.declared, c.snapshot) {
-		if c.scope.Has(plans.BrokerAddress(b.ID)) || c.config.Balance != nil {
+		balancesAllBrokers := c.config.Balance != nil
+		if c.scope.Has(plans.BrokerAddress(b.ID)) || balancesAllBrokers {
 			ids = append(ids, b.ID)
 			at = cmp.Or(at, b.Source)
 		}

@@ -33,6 +33,8 @@ type hindrance struct {
 	why string
 }
 
+func (h hindrance) exists() bool { return h.state != "" }
+
 // partitionJudge returns what keeps an existing partition from following one declaration.
 type partitionJudge func(*topicModel, *state.Partition) hindrance
 
@@ -44,7 +46,7 @@ func unmetPartitions(key plans.Key, problem string, topics []*topicModel, judge 
 	for _, t := range topics {
 		for i := range t.livePartitions() {
 			h := judge(t, &t.live.Partitions[i])
-			if h.state == "" || t.isDeleted() {
+			if !h.exists() || t.isDeleted() {
 				continue
 			}
 			if partitions[h] == nil {
@@ -59,7 +61,8 @@ func unmetPartitions(key plans.Key, problem string, topics []*topicModel, judge 
 	})
 }
 
-// whyUnchanged says why the plan does not give a partition the replicas that a declaration asks for.
+// whyUnchanged says why the plan does not give a partition the replicas that a declaration asks for. If several
+// reasons apply, it returns the first.
 func whyUnchanged(c *clusterModel, t *topicModel, p *state.Partition) hindrance {
 	after := t.after[p.ID]
 	down := lists.Filter(after, func(id state.BrokerID) bool { return c.broker(id).isDown() })
@@ -115,10 +118,11 @@ func unmetOfTopic(c *clusterModel, t *topicModel) (unmet []plans.Unmet) {
 		unmet = append(unmet, unmetPartitions(key, problem, []*topicModel{t}, inCluster)...)
 	}
 	add(plans.FieldReplicationFactor, "the replication factor of %s is not as declared", judgeFactor)
-	if t.keys == nil || t.keys.replicas {
+	isWhollyInScope := t.keys == nil
+	if isWhollyInScope || t.keys.replicas {
 		add(plans.FieldReplicas, "the rules for replicas are not applied to %s", judgeReplicas)
 	}
-	if t.choosesLeaders() && (t.keys == nil || t.keys.leaders) {
+	if t.choosesLeaders() && (isWhollyInScope || t.keys.leaders) {
 		add(plans.FieldLeaders, "the rules for leaders are not applied to %s", judgeLeader)
 	}
 	return unmet
@@ -135,13 +139,14 @@ func judgeFactor(c *clusterModel, t *topicModel, p *state.Partition) hindrance {
 
 func judgeReplicas(c *clusterModel, t *topicModel, p *state.Partition) hindrance {
 	after, pin := t.after[p.ID], t.want.Replicas.Pin[p.ID]
-	isFrozen := t.rules.Partitions[p.ID].Frozen
+	isMerge := c.scope.ByKeys
+	isFrozen := t.rules.Partitions[p.ID].Frozen // The topic's rules must not change this replica list.
 	isDown := func(id state.BrokerID) bool { return !c.broker(id).Alive }
 	switch {
 	case isFrozen && isMisplaced(c, t, p):
 		return whyUnchanged(c, t, p)
 	// The rules can ask for more once all brokers are back. A merged change stays pending until then.
-	case c.scope.ByKeys && (isFrozen || slices.ContainsFunc(after, isDown)):
+	case isMerge && (isFrozen || slices.ContainsFunc(after, isDown)):
 		return hindrance{plans.Temporary, whyUnchanged(c, t, p).why}
 	case pin != nil && !slices.Equal(after, pin):
 		return hindrance{plans.Temporary, "the pinned leader cannot lead now"}
@@ -161,12 +166,12 @@ func isMisplaced(c *clusterModel, t *topicModel, p *state.Partition) bool {
 	switch {
 	case pin != nil:
 		return !state.SameSet(after, pin)
-	case anyBroker(mustBeLeft), judgeFactor(c, t, p).state != "":
+	case anyBroker(mustBeLeft), judgeFactor(c, t, p).exists():
 		return false // Another entry already names the partition.
 	case t.waits(p.ID), anyBroker(isForbidden):
 		return true
 	case anyBroker((*brokerModel).hasUnknownRack), t.awaitsRack:
-		return false
+		return false // The rack rules cannot be checked while a rack is unknown.
 	}
 	bounds := boundsOf(c.topology, t, &t.rules.Partitions[p.ID], len(after), t.rules.Unusable...)
 	_, isBroken := brokenBound(c.topology, bounds, after, len(after))
@@ -174,9 +179,10 @@ func isMisplaced(c *clusterModel, t *topicModel, p *state.Partition) bool {
 }
 
 func judgeLeader(c *clusterModel, t *topicModel, p *state.Partition) hindrance {
+	isMerge := c.scope.ByKeys
 	// A merged change stays pending until all replicas could lead, even if the leader is as declared for now.
-	mayDiffer := c.scope.ByKeys || declaredLeader(c.topology, t, int(p.ID)) != t.after[p.ID][0]
-	if !mayDiffer || t.isPinned(p.ID) { // judgeReplicas judges the leader of a pin.
+	mayBeUnmet := isMerge || declaredLeader(c.topology, t, int(p.ID)) != t.after[p.ID][0]
+	if !mayBeUnmet || t.isPinned(p.ID) { // judgeReplicas judges the leader of a pin.
 		return judgeSuccessors(c, t, p)
 	}
 	rules := &t.rules.Partitions[p.ID]
@@ -193,10 +199,12 @@ func judgeLeader(c *clusterModel, t *topicModel, p *state.Partition) hindrance {
 }
 
 // judgeSuccessors keeps a merged change pending while the followers of a list cannot be reordered yet.
+// Their order decides which broker takes over if the leader fails.
 func judgeSuccessors(c *clusterModel, t *topicModel, p *state.Partition) hindrance {
 	after := t.after[p.ID]
+	isMerge := c.scope.ByKeys
 	switch {
-	case !c.scope.ByKeys, !t.changeable(), slices.Equal(after, orderOfSuccessors(c.topology, t, p, after)):
+	case !isMerge, !t.changeable(), slices.Equal(after, orderOfSuccessors(c.topology, t, p, after)):
 		return hindrance{}
 	case p.InFlight():
 		return hindrance{plans.Temporary, "a move must end first"}
@@ -224,7 +232,8 @@ func unmetOfBroker(c *clusterModel, topics []*topicModel, plan *plans.Plan, bloc
 		add(plans.FieldLeaders, "it is still the preferred leader of %s", judgeDemotion)
 		add(plans.FieldLeaders, "it can still take over %s", judgeLastPlace)
 	}
-	if b.promoted && c.scope.ByKeys {
+	isMerge := c.scope.ByKeys
+	if b.promoted && isMerge {
 		add(plans.FieldLeaders, "it cannot get its share of %s", judgePromotion)
 	}
 	canComeBack := !b.Alive && !b.Unregistered
@@ -264,7 +273,7 @@ func (t *topicModel) isExcluded() bool {
 
 func judgeDemotion(c *clusterModel, b *brokerModel, t *topicModel, p *state.Partition) hindrance {
 	switch after := t.after[p.ID]; {
-	case after[0] != b.ID:
+	case after[0] != b.ID: // Another broker is the preferred leader.
 		return hindrance{}
 	case !slices.ContainsFunc(after, func(id state.BrokerID) bool { return c.broker(id).isAllowedToLead() }):
 		return hindrance{plans.Exempt, "no other replica can ever lead"}

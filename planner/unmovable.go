@@ -26,29 +26,33 @@ func (u unmovableTopics) addFrom(p *plans.Plan) (added bool) {
 		return false
 	}
 	for _, d := range p.Diagnostics {
-		address := plans.Address(d.Address)
-		name, isTopic := address.Topic()
+		name, isTopic := plans.Address(d.Address).Topic()
 		_, isKnown := u[name]
 		if d.Severity != diag.SeverityError || !isTopic || isKnown {
 			continue
 		}
-		var canStay bool
-		switch {
-		case p.Scope.ByKeys:
-			// The topic's own moves may have caused the error. A merge must first try without them.
-			canStay = !slices.ContainsFunc(p.Scope.KeysOf(address), plans.Key.CanMove)
-		case p.Scope.Has(address):
-			// Such an error usually stops the plan. But an error of placement must not stop a drain or a repair.
-			canStay = forBrokers && isPlacementError(d)
-		default:
-			canStay = true
-		}
-		if canStay {
+		if canPlanWithoutMoving(p.Scope, d, forBrokers) {
 			u[name] = d
 			added = true
 		}
 	}
 	return added
+}
+
+// canPlanWithoutMoving reports whether the plan can be made again with a topic left where it is, instead of failing
+// with the topic's error. forBrokers is the result of servesBrokers.
+func canPlanWithoutMoving(scope plans.Scope, topicError diag.Diagnostic, forBrokers bool) bool {
+	topic := plans.Address(topicError.Address)
+	if isMerge := scope.ByKeys; isMerge {
+		// The topic's own moves may have caused the error. A merge must first try without them.
+		hasOwnMoves := slices.ContainsFunc(scope.KeysOf(topic), plans.Key.CanMove)
+		return !hasOwnMoves
+	}
+	if !scope.Has(topic) {
+		return true
+	}
+	// An error within the scope usually stops the plan. But an error of placement must not stop a drain or a repair.
+	return forBrokers && isPlacementError(topicError)
 }
 
 // servesBrokers reports whether a broker block in the plan's scope asks for something that is not true yet.
@@ -81,7 +85,7 @@ func (u unmovableTopics) report(p *plans.Plan) {
 	p.Scope.Unmoved = u.names()
 	for _, name := range p.Scope.Unmoved {
 		d := u[name]
-		if !p.Scope.ByKeys {
+		if isMerge := p.Scope.ByKeys; !isMerge {
 			p.LeaveOut(plans.TopicKey(name, plans.FieldReplicas, ""), d.Summary, d)
 			continue
 		}

@@ -17,7 +17,7 @@ import (
 )
 
 // validateTopics reports errors of the configuration that depend on the cluster. The plan
-// does not change a topic with errors.
+// does not change a topic with errors. The argument refused has the errors from Kafka's own validation, by topic.
 func validateTopics(c *clusterModel, topics []*topicModel, refused map[string]error, r *diagnostics) {
 	checkTeamSizes(c, topics)
 	checkPlanSize(topics, r)
@@ -280,10 +280,11 @@ func checkMinISR(c *clusterModel, t *topicModel) {
 	}
 	minISR := c.configs.declaredMinISR(t)
 	_, declaresMinISR := t.want.Config[state.MinISRConfig]
-	// The plan resets the topic's override, and the inherited value is higher.
+	// Without a declared value, the plan resets the topic's override. The inherited value can be higher than that.
 	inheritsMore := !declaresMinISR && t.live != nil && minISR > c.configs.minISR(t.live.Config)
 	isFactorUnknown := c.snapshot.NotOffered.Replicas && t.want.ReplicationFactor == 0
 	if isFactorUnknown {
+		// Unlike t.want, declaredFactor also sees a factor outside the plan's scope. It is 0 if none is declared.
 		if inheritsMore && c.declaredFactor(t) < minISR {
 			t.reject("rf_below_min_isr", t.source("replication_factor"),
 				fmt.Sprintf("Topic %q would inherit min.insync.replicas = %d, and may have fewer replicas",
@@ -332,7 +333,7 @@ func checkPins(c *clusterModel, t *topicModel) {
 				fmt.Sprintf("It has partitions 0 to %d.", n-1))
 		}
 		if pinWaits(c.topology, t, p) {
-			continue
+			continue // The partition is already on its pinned brokers, so it is not an error that one is down.
 		}
 		for _, b := range t.want.Replicas.Pin[p] {
 			if c.whyIneligible(t.want, c.broker(b)) != usable {
@@ -417,7 +418,7 @@ func checkDeletion(c *clusterModel, t *topicModel) {
 }
 
 // checkRemoteRecords refuses to delete a tiered topic with max_bytes = 0, unless its offsets show that it is empty.
-// Apply has the same rule. The plan keeps the deletion, so that it can still name the topic's users.
+// Apply has the same rule. The plan fails but still lists the deletion, so that its warnings name the topic's users.
 func checkRemoteRecords(topics []*topicModel, r *diagnostics) {
 	for _, t := range topics {
 		mustBeEmpty := t.isDeleted() && t.live != nil && t.absent.MaxBytes == 0
@@ -441,12 +442,15 @@ func checkMinISRWithBrokersDown(c *clusterModel, t *topicModel) {
 		return
 	}
 	for partition, replicas := range t.after {
-		down := slices.Concat(t.awaitsRestart[int32(partition)], state.Without(replicas, c.alive(replicas)))
+		awaitedBrokers := t.awaitsRestart[int32(partition)]
+		downReplicas := state.Without(replicas, c.alive(replicas))
+		down := slices.Concat(awaitedBrokers, downReplicas)
 		if len(down) == 0 {
 			continue
 		}
 		minISR := c.configs.declaredMinISR(t)
-		if minISR > c.configs.minISR(t.live.Config) && minISR > len(replicas) {
+		raisesMinISR := minISR > c.configs.minISR(t.live.Config)
+		if raisesMinISR && minISR > len(replicas) {
 			t.reject("rf_below_min_isr", t.source("config."+state.MinISRConfig),
 				fmt.Sprintf("Partition %s keeps %s, but min.insync.replicas would be %d",
 					partitionName(t.name, int32(partition)), phrase.Count(len(replicas), "replica"), minISR),

@@ -28,7 +28,7 @@ func planValues(d *config.Desired, s *state.Snapshot, p *plans.Plan, o Options, 
 		// One error per kind is usually enough. A merge needs one per block, to know which changes stay pending.
 		isMerge := p.Scope.ByKeys
 		if !wasChecked[b.Block] || isMerge {
-			canPlan[b.Block] = checkValuesOffered(b, s.Values[b.Block], r)
+			canPlan[b.Block] = checkValuesPlannable(b, s.Values[b.Block], r)
 			wasChecked[b.Block] = true
 		}
 		if canPlan[b.Block] {
@@ -53,8 +53,9 @@ func planValues(d *config.Desired, s *state.Snapshot, p *plans.Plan, o Options, 
 	}
 }
 
-// checkValuesOffered reports whether the values of a block can be planned. If not, it adds an error.
-func checkValuesOffered(b *config.ValueBlock, set *state.ValueSet, r *diagnostics) bool {
+// checkValuesPlannable reports whether the values of a block can be planned. If not, it adds an error.
+// A snapshot that lacks this kind of value, so that set is nil, only causes a warning.
+func checkValuesPlannable(b *config.ValueBlock, set *state.ValueSet, r *diagnostics) bool {
 	address, kind := plans.EntityAddress(b.Entity), b.Kind()
 	switch {
 	case set == nil:
@@ -78,8 +79,9 @@ func checkValuesOffered(b *config.ValueBlock, set *state.ValueSet, r *diagnostic
 	return set.IsKnown()
 }
 
-// addValueChange adds the differences between a block and the cluster to a plan. If the argument cause is
-// not "", the change belongs to that address, and all its keys count as in scope.
+// addValueChange adds the differences between a block and the cluster to a plan. The argument cause is "" for a
+// declared block. Otherwise it is the address of the absent principal that causes the change, and all keys count as
+// in scope.
 func addValueChange(p *plans.Plan, s *state.Snapshot, b *config.ValueBlock, cause plans.Address) {
 	live, _ := s.ValuesOf(b.Entity)
 	c := plans.ValueChange{Entity: b.Entity, Source: b.Source, Cause: cause}
@@ -88,9 +90,11 @@ func addValueChange(p *plans.Plan, s *state.Snapshot, b *config.ValueBlock, caus
 	for _, name := range lists.SortedUnique(names) {
 		key := plans.ValueKey(b.Entity, name)
 		edit := plans.StepConfig{Name: name, Before: plans.ValueIn(live, name), After: plans.ValueIn(b.Values, name)}
-		isManaged := edit.After != nil || b.Kind().Removes(name)
+		isDeclared := edit.After != nil
+		isManaged := isDeclared || b.Kind().Removes(name)
 		isInScope := cause != "" || p.Scope.HasKey(key)
-		if isManaged && isInScope && !key.Same(edit.Own()) {
+		before, after := edit.Own()
+		if isManaged && isInScope && !key.Same(before, after) {
 			c.Values = append(c.Values, plans.ValueEdit{StepConfig: edit})
 		}
 	}
@@ -111,15 +115,16 @@ func removeValuesOf(
 	for _, kind := range lists.Filter(state.ValueKinds, func(k *state.ValueKind) bool { return k.PrincipalOf != nil }) {
 		set := s.Values[kind.Block]
 		// A hosted cluster that denies access to these values counts as not offering them.
-		hasNone := set != nil && (set.NotOffered || (set.Denied && d.Cluster.Hosted))
-		if !set.IsKnown() && !hasNone {
+		isNotOffered := set != nil && (set.NotOffered || (set.Denied && d.Cluster.Hosted))
+		if !set.IsKnown() && !isNotOffered {
 			r.warnAbout(key.Address, plans.ValuesUnknown, absent.Source,
 				fmt.Sprintf("The %s of principal %q are unknown, and stay", kind.Noun, absent.Name),
 				"Check that ballast's principal has "+kind.ToRead.String()+", and that the snapshot is recent.")
 		}
 		for _, e := range s.Entities(kind) {
 			if e.Principal() == absent.Name {
-				addValueChange(p, s, &config.ValueBlock{Entity: e, Source: absent.Source}, key.Address)
+				emptyBlock := &config.ValueBlock{Entity: e, Source: absent.Source}
+				addValueChange(p, s, emptyBlock, key.Address)
 			}
 		}
 	}
@@ -163,11 +168,12 @@ func checkValueRefusals(c *plans.ValueChange, b *config.ValueBlock, refusal stri
 // inherit the default. The allow_data_loss of the defaults block only covers the topics that are meant to inherit.
 func checkOverridesFirst(d *config.Desired, c *plans.ValueChange, b *config.ValueBlock, r *diagnostics) {
 	for _, v := range c.Values {
-		key := c.Kind().Key(v.Name).Topic
+		topicKey := c.Kind().Key(v.Name).Topic
 		mayDeclareOwnValue := func(name string) bool {
 			if t := d.Topic(name); t != nil {
-				return t.Config[key] != ""
+				return t.Config[topicKey] != ""
 			}
+			// If the topic's block or its team's files have errors, its declared configs are unknown.
 			return slices.Contains(d.Broken, name) || d.IsOfBrokenTeam(name)
 		}
 		var stillInheriting []string
@@ -180,7 +186,7 @@ func checkOverridesFirst(d *config.Desired, c *plans.ValueChange, b *config.Valu
 		topics := phrase.NounAndList("topic", "%q", lists.SortedUnique(stillInheriting))
 		r.failAbout(plans.EntityAddress(c.Entity), plans.ValueUnsafe, b.At(v.Name),
 			fmt.Sprintf("%s would delete records of %s", v.Name, topics),
-			"Their blocks declare "+key+", or have errors, but they still inherit it. Apply their blocks first.")
+			"Their blocks declare "+topicKey+", or have errors, but they still inherit it. Apply their blocks first.")
 	}
 }
 
@@ -198,15 +204,15 @@ func checkJournalLimits(
 	j config.Journal, s *state.Snapshot, c *plans.ValueChange, b *config.ValueBlock, r *diagnostics,
 ) {
 	for _, v := range c.Values {
-		key := c.Kind().Key(v.Name).Topic
+		topicKey := c.Kind().Key(v.Name).Topic
 		// A journal topic that does not exist yet will inherit the default, too.
 		inherits := j.Backend == config.KafkaJournal && (s.Topic(j.Topic) == nil || slices.Contains(v.Topics, j.Topic))
-		lowest := journalLimits[key] // It is 0 for any other config.
+		lowest := journalLimits[topicKey] // It is 0 for any other config.
 		if inherits && v.After != nil && plans.ParseLimit(*v.After) < lowest {
 			r.failAbout(plans.EntityAddress(c.Entity), plans.ValueUnsafe, b.At(v.Name),
 				fmt.Sprintf("%s = %s would keep ballast from writing its journal", v.Name, *v.After),
 				fmt.Sprintf("Topic %q inherits it, so no later run could undo the change. ", j.Topic)+
-					fmt.Sprintf("Use at least %d, or set %s on single topics.", lowest, key))
+					fmt.Sprintf("Use at least %d, or set %s on single topics.", lowest, topicKey))
 		}
 	}
 }
@@ -254,13 +260,13 @@ func valuesAfter(before map[string]string, edits []plans.ValueEdit) map[string]s
 func withDefaults(t state.Topic, c *plans.ValueChange) state.Topic {
 	t.Config = maps.Clone(t.Config)
 	for _, v := range c.Values {
-		key := c.Kind().Key(v.Name).Topic
-		if key == "" || t.Config == nil || t.Config[key].Source == state.SourceTopic {
+		topicKey := c.Kind().Key(v.Name).Topic
+		if topicKey == "" || t.Config == nil || t.Config[topicKey].Source == state.SourceTopic {
 			continue
 		}
-		delete(t.Config, key)
+		delete(t.Config, topicKey)
 		if v.After != nil {
-			t.Config[key] = state.ConfigValue{Value: *v.After, Source: state.SourceCluster}
+			t.Config[topicKey] = state.ConfigValue{Value: *v.After, Source: state.SourceCluster}
 		}
 	}
 	return t
@@ -298,14 +304,14 @@ func checkDefaultMinISR(d *config.Desired, p *plans.Plan, after *state.Snapshot,
 			r.failAbout(plans.EntityAddress(c.Entity), plans.ValueUnsafe, at, summary, detail)
 		}
 		short := inheritorsWithFewerReplicas(after, v.NumberAfter())
-		hidden := lists.Filter(v.Topics, func(name string) bool { return after.Topic(name) == nil })
+		unreadable := lists.Filter(v.Topics, func(name string) bool { return after.Topic(name) == nil })
 		switch {
 		case len(short) > 0:
 			fail("is above the replicas of", short,
 				"Writes with acks=all would fail, or be confirmed by too few replicas. "+
 					"Give these topics more replicas or their own min_insync_replicas.")
-		case len(hidden) > 0 && v.NumberAfter() > 1:
-			fail("cannot be checked for", hidden,
+		case len(unreadable) > 0 && v.NumberAfter() > 1: // Every topic has at least one replica.
+			fail("cannot be checked for", unreadable,
 				"If they have fewer replicas, producers with acks=all would fail. "+
 					"Give ballast's principal Describe and DescribeConfigs on all topics.")
 		}
@@ -358,8 +364,8 @@ func asksForValue(b *config.ValueBlock, entity state.Entity, edit plans.StepConf
 // givesConsent reports whether a block has an allow_data_loss that covers what a change needs.
 func givesConsent(given, needed config.Consent) bool { return given.IsGiven() && given.Covers(needed) }
 
-// warnUnusedConsent warns of a block that allows any loss, if no change of the plan needs that. Consent that
-// names its values can stay.
+// warnUnusedConsent warns of a block with allow_data_loss = true, if no change of the plan needs that. An
+// allow_data_loss that names particular values causes no warning.
 func warnUnusedConsent(d *config.Desired, p *plans.Plan, r *diagnostics) {
 	for i := range d.Values {
 		b := &d.Values[i]

@@ -16,8 +16,8 @@ import (
 // constraintKey is the topic config with which Confluent's brokers keep replicas in racks.
 const constraintKey = "confluent.placement.constraints"
 
-// rackConstraint is how many replicas a vendor's config requires in each rack. It is empty if ballast cannot parse
-// the config. All replicas then keep their racks.
+// rackConstraint is how many replicas a vendor's config requires in each rack. It is nil without the config.
+// It is empty but not nil if ballast cannot parse the config. All replicas then keep their racks.
 type rackConstraint map[string]int16
 
 // vendorConstraint returns the topic's constraint after the plan, or nil if it has none.
@@ -61,7 +61,7 @@ func (constraint rackConstraint) bounds(topo *topology, replicas []int16, rf int
 	for rack, name := range topo.racks {
 		now := held[rack]
 		wanted := now
-		if len(constraint) > 0 {
+		if wasParsed := len(constraint) > 0; wasParsed {
 			wanted = constraint[name]
 		}
 		bounds[rack] = placement.Exactly(wanted).Including(now)
@@ -91,8 +91,8 @@ func checkVendorConstraint(topo *topology, t *topicModel) bool {
 		}
 		bounds := constraint.bounds(topo, topo.indexes(before), int16(len(after)))
 		_, breaksBounds := brokenBound(topo, bounds, after, len(after))
-		fitsNoRack := bounds == nil && len(topo.racks) > 0
-		if (breaksBounds || fitsNoRack) && !state.SameSet(before, after) {
+		hasWrongFactor := bounds == nil && len(topo.racks) > 0
+		if (breaksBounds || hasWrongFactor) && !state.SameSet(before, after) {
 			t.reject("placement_constraint", t.source(""),
 				fmt.Sprintf("Topic %q would be placed against its %s", t.name, constraintKey),
 				fmt.Sprintf("%s would be on brokers %v. "+

@@ -19,7 +19,7 @@ const maxViolations = 5
 // if the plan passes through an unsafe state, or does not end as declared. That would be a bug in
 // the planner, and must not cost any data.
 func verify(c *clusterModel, topics []*topicModel, steps []plans.Step, r *diagnostics) *replay {
-	replayed := newReplay(c.snapshot, c.topology)
+	replayed := replayAfterMovesInFlight(c.snapshot, c.topology)
 	violations := checkSteps(replayed, steps)
 	for _, t := range topics {
 		if problem := remainingDifference(c, t, replayed.topic(t.name)); problem != "" {
@@ -53,7 +53,7 @@ func remainingDifference(c *clusterModel, t *topicModel, end *state.Topic) strin
 		return "after its steps, the topic is not as declared"
 	}
 	if c.config.Cluster.Hosted {
-		return ""
+		return "" // The provider places replicas and leaders.
 	}
 	if t.planned() {
 		for i, replicas := range t.after {
@@ -66,7 +66,8 @@ func remainingDifference(c *clusterModel, t *topicModel, end *state.Topic) strin
 		if why := whyAssignmentFails(c.topology, t, &a); why != "" {
 			return fmt.Sprintf("partition %d ends on %v, %s", a.Partition, a.After, why)
 		}
-		expectsPreferred := a.LeaderAfter == a.After[0] && c.broker(a.LeaderAfter).Alive
+		preferredLeader := a.After[0]
+		expectsPreferred := a.LeaderAfter == preferredLeader && c.broker(a.LeaderAfter).Alive
 		if leader := end.Partitions[a.Partition].Leader; expectsPreferred && leader != a.LeaderAfter {
 			return fmt.Sprintf("partition %d ends with leader %d, not %d", a.Partition, leader, a.LeaderAfter)
 		}
@@ -93,7 +94,8 @@ func onlyElectsLagging(topo *topology, t *topicModel, change *plans.Change) bool
 // whyAssignmentFails says why an assignment cannot work, or returns "". Kafka would refuse a list with an
 // unregistered broker. And a leader that is out of sync is wrong if another replica could lead.
 func whyAssignmentFails(topo *topology, t *topicModel, a *plans.Assignment) string {
-	if len(a.Before) == 0 || slices.Equal(a.Before, a.After) {
+	isNewPartition := len(a.Before) == 0
+	if isNewPartition || slices.Equal(a.Before, a.After) {
 		return ""
 	}
 	if topo.namesUnregistered(a.After) {
@@ -124,12 +126,14 @@ func brokenLeaderRule(topo *topology, t *topicModel, end *state.Partition) strin
 	if p := &t.rules.Partitions[end.ID]; p.Frozen || p.Pin != nil {
 		return ""
 	}
-	if !hasPreferredPlace(topo, t.rules, end.Replicas) {
+	hasRequiredPlace := func(ids ...state.BrokerID) bool { return hasPreferredPlace(topo, t.rules, ids) }
+	if !hasRequiredPlace(end.Replicas...) {
 		return "but has no replica where leaders are required"
 	}
 	isIneligible := func(id state.BrokerID) bool { return !t.rules.IsEligible(topo.broker(id).index) }
 	candidates := slices.DeleteFunc(electable(topo, t, end), isIneligible)
-	if !hasPreferredPlace(topo, t.rules, end.Replicas[:1]) && hasPreferredPlace(topo, t.rules, candidates) {
+	preferredLeader := end.Replicas[0]
+	if !hasRequiredPlace(preferredLeader) && hasRequiredPlace(candidates...) {
 		return "but its preferred leader is not where leaders are required"
 	}
 	return ""

@@ -37,7 +37,9 @@ func checkWhatIf(c *clusterModel, assumed []state.BrokerID, r *diagnostics) {
 		return
 	}
 	detail := "It cannot be saved or applied. Plan again without -what-if once the brokers are running."
-	if c.declared.Balance != nil && c.config.Balance == nil {
+	// c.declared is the whole configuration, and c.config is the part of it that the plan can act on.
+	isBalanceOutOfScope := c.declared.Balance != nil && c.config.Balance == nil
+	if isBalanceOutOfScope {
 		detail += " To see them take over data, add -target balance."
 	}
 	if racks := newRacks(c, assumed); len(racks) > 0 {

@@ -13,7 +13,8 @@ import (
 // This file names the changes of ACLs that do more or less than they seem to. plans.Lockouts checks the effects for the
 // brokers and for ballast.
 
-// diagnoseAccess compares who can do what before and after a plan. c is the cluster after it.
+// diagnoseAccess compares who can do what before and after a plan. c.live is the cluster before the plan, and
+// c.snapshot is the cluster after it.
 func diagnoseAccess(c *cluster, p *plans.Plan) []Finding {
 	if c.live.Access == nil || len(p.Access) == 0 {
 		return nil
@@ -34,10 +35,10 @@ func diagnoseAccess(c *cluster, p *plans.Plan) []Finding {
 // access to them. A first ACL is normal for a new topic, so a new topic is named only if the cluster may allow access
 // by default.
 func firstACLs(c *cluster, t *plans.AccessTransition) []Finding {
-	mayBeOpen := t.SeemsOpen || len(c.live.ACLs()) == 0
+	mayAllowByDefault := t.SeemsOpen || len(c.live.ACLs()) == 0
 	closed := lists.Filter(t.Resources, func(r state.Resource) bool {
 		getsFirstACL := len(t.Before.On(r)) == 0 && exists(c.snapshot, r)
-		return getsFirstACL && (mayBeOpen || exists(c.live, r))
+		return getsFirstACL && (mayAllowByDefault || exists(c.live, r))
 	})
 	if len(closed) == 0 {
 		return nil
@@ -68,8 +69,8 @@ func lastACLs(c *cluster, t *plans.AccessTransition) []Finding {
 		"To keep access restricted, keep one ACL, such as a grant to ballast's principal.")
 }
 
-// wideGrants names new access for everybody, or to every topic. An empty variable before a * can grant such access by
-// accident.
+// wideGrants names new access for everybody, or to every topic. Such access can be an accident: "${var.prefix}*"
+// matches every topic if the variable is empty.
 func wideGrants(t *plans.AccessTransition, change *plans.AccessChange) []Finding {
 	allTopics := state.Resource{Kind: state.OnTopic, Name: state.Wildcard}
 	wide := lists.Filter(change.Grants, func(acl state.ACL) bool {
@@ -103,12 +104,7 @@ func remainingAccess(t *plans.AccessTransition, change *plans.AccessChange) []Fi
 		}
 		before, after := t.Before.On(revoked.Resource), t.After.On(revoked.Resource)
 		i := slices.IndexFunc(after, func(other state.ACL) bool {
-			// Try the revoked access from the host that the other ACL names.
-			access := revoked
-			access.Host = other.Host
-			sharesHost := other.Host == state.Wildcard || revoked.Matches(access.Attempt())
-			stillAllows := other.Matches(access.Attempt()) && isAllowed(t.After, access)
-			return sharesHost && stillAllows && slices.Contains(before, other)
+			return stillGrants(t.After, other, revoked) && slices.Contains(before, other)
 		})
 		if i >= 0 {
 			kept = append(kept, revoked)
@@ -121,6 +117,16 @@ func remainingAccess(t *plans.AccessTransition, change *plans.AccessChange) []Fi
 	summary := fmt.Sprintf("Principal %q keeps %s through another ACL", change.Principal, phrase.List("%s", kept))
 	return aboutAccess("principal_keeps_access", change, summary,
 		phrase.List("%s", lists.SortedUnique(reasons))+". To end the access, remove that ACL, too.")
+}
+
+// stillGrants reports whether another ACL on the same resource grants the revoked access, from a host that both cover.
+func stillGrants(after *state.Authorizer, other, revoked state.ACL) bool {
+	// Try the revoked access from the host that the other ACL names.
+	access := revoked
+	access.Host = other.Host
+	sharesHost := other.Host == state.Wildcard || revoked.Matches(access.Attempt())
+	stillAllows := other.Matches(access.Attempt()) && isAllowed(after, access)
+	return sharesHost && stillAllows
 }
 
 // isAllowed reports whether an authorizer allows what a rule names.

@@ -54,7 +54,7 @@ func newUsage(d *config.Desired, s *state.Snapshot, acls []state.ACL) *Usage {
 	}
 	u := &Usage{permissions: state.NewAuthorizer(acls), groupsOf: namedGroups(acls)}
 	u.streams = sync.OnceValue(func() map[string][]string { return streamsTopics(s, u.groupsOf) })
-	own := s.Access.OwnPrincipals()
+	ballastPrincipals := s.Access.OwnPrincipals()
 	u.ownerACLs = lists.Filter(acls, func(acl state.ACL) bool {
 		isOnTopicPrefix := acl.Kind == state.OnTopic && acl.Prefixed
 		allowsAll := acl.Operation == state.OpAll && !acl.Deny
@@ -63,7 +63,7 @@ func newUsage(d *config.Desired, s *state.Snapshot, acls []state.ACL) *Usage {
 		}
 		// A principal with all rights on all topics of a team is an administrator, not an application.
 		isWholeTeam := slices.ContainsFunc(d.Teams, func(t config.Team) bool { return slices.Contains(t.Topics, acl.Glob()) })
-		return !isWholeTeam && !slices.Contains(own, acl.Principal)
+		return !isWholeTeam && !slices.Contains(ballastPrincipals, acl.Principal)
 	})
 	for i := range s.Topics {
 		if alias := specialtopics.MirrorAlias(s.Topics[i].Name); alias != "" {
@@ -92,15 +92,18 @@ func (u *Usage) Of(t *state.Topic) Users {
 	users.Writers = u.permissions.On(topic).NamedPrincipals(state.OpWrite)
 	users.Readers = u.permissions.On(topic).NamedPrincipals(state.OpRead)
 	groups := lists.Map(users.Groups, func(g Group) string { return g.Name })
-	if users.Groups == nil {
-		// Without offsets, each group of a principal that can read the topic counts.
+	if groupsUnknown := users.Groups == nil; groupsUnknown {
+		// Fall back on the ACLs: assume that each principal that can read the topic does so with all its groups.
 		for _, principal := range users.Readers {
 			groups = append(groups, u.groupsOf[principal]...)
 		}
 		groups = lists.SortedUnique(groups)
 	}
 	for _, group := range groups {
-		if internal := u.streams()[group]; internal != nil && !slices.Contains(internal, t.Name) {
+		internal := u.streams()[group]
+		isStreamsApplication := internal != nil
+		isInputTopic := !slices.Contains(internal, t.Name)
+		if isStreamsApplication && isInputTopic {
 			users.Streams = append(users.Streams, StreamsApplication{ID: group, Topics: internal})
 		}
 	}

@@ -26,7 +26,7 @@ type Balance struct {
 	// Imbalances has an entry for each measure that stays beyond the tolerance.
 	Imbalances []Imbalance
 
-	// The other fields serve the advice about imbalances.
+	// The fields below are used only in the advice about imbalances.
 
 	// BrokersByRack and BrokersBySite count the eligible brokers for a message: `rack "r1": 2, rack "r2": 1`.
 	BrokersByRack, BrokersBySite string
@@ -102,26 +102,26 @@ func DiagnoseBalance(block *config.ClusterBalance, b *Balance) (found []Finding)
 }
 
 func (u UnmeasuredLoad) describe() (summary, detail string) {
-	var what, skipped, fix string
+	var unknown, loadName, fix string
 	switch u.Measure {
 	case plans.DiskUse:
-		what, skipped = "size", string(config.ByDisk)
+		unknown, loadName = "size", string(config.ByDisk)
 		fix = "To read sizes, ballast needs a live leader for each partition, " +
 			"and Describe permission on the cluster (DescribeLogDirs)."
 	case plans.NetworkOut:
-		what, skipped = "consumer traffic", u.Measure.Words()
+		unknown, loadName = "consumer traffic", u.Measure.Words()
 		fix = "ballast needs Describe on all consumer groups."
 	default:
-		what, skipped = "traffic", string(config.ByNetwork)
+		unknown, loadName = "traffic", string(config.ByNetwork)
 		fix = "To measure traffic, ballast needs a live leader for each partition, and Describe permission on the topics. " +
 			"A snapshot taken with -traffic none has no traffic data."
 	}
-	summary = fmt.Sprintf("The %s of %s is unknown", what, phrase.Count(len(u.Partitions), "partition"))
+	summary = fmt.Sprintf("The %s of %s is unknown", unknown, phrase.Count(len(u.Partitions), "partition"))
 	if u.IsBalanced {
 		partitions := phrase.List("%s", u.Partitions)
-		return summary, fmt.Sprintf("Balance neither counts their %s nor moves them: %s. %s", what, partitions, fix)
+		return summary, fmt.Sprintf("Balance neither counts their %s nor moves them: %s. %s", unknown, partitions, fix)
 	}
-	return summary, fmt.Sprintf("This plan does not balance the %s load. %s", skipped, fix)
+	return summary, fmt.Sprintf("This plan does not balance the %s load. %s", loadName, fix)
 }
 
 func (m Imbalance) sentence() string {
@@ -144,6 +144,7 @@ func (b *Balance) describeObstacle(block *config.ClusterBalance, m Imbalance) ob
 			advice:  joinSentences(advice...),
 		}
 	}
+	// The cases below complete this advice with "sites" or "racks".
 	addTo := "Add brokers to the small"
 	if m.Measure == plans.DiskUse {
 		addTo = "Add disk space or brokers to the fullest"

@@ -32,7 +32,7 @@ func brokersDown(c *cluster) (found []Finding) {
 	down := map[state.BrokerID][]state.TopicPartition{}
 	for _, b := range c.snapshot.Brokers {
 		if !b.Alive {
-			down[b.ID] = nil
+			down[b.ID] = nil // The broker needs an entry even if it has no replicas.
 		}
 	}
 	for tp, p := range c.snapshot.Partitions {
@@ -172,23 +172,23 @@ func failedLogDir(c *cluster, id state.BrokerID, path string) Finding {
 // lostPartitions names the partitions whose data was only on brokers or disks that are declared dead. Each special
 // topic, such as __consumer_offsets, gets its own finding, because it must not be deleted.
 func lostPartitions(c *cluster) (found []Finding) {
-	// The tests in cmd/ballast/kafka_lost_test.go follow this advice on real Kafka. The election comes last,
-	// because Kafka 4.4 elects the empty broker by itself only if it reports its new log dir before it is
-	// unfenced.
-	const keepTheRest = "To bring these partitions back online, at the cost of lost records:\n" +
+	// The tests in cmd/ballast/kafka_lost_test.go follow this advice on real Kafka. Step 3 is needed because
+	// Kafka 4.4 does not always elect the empty broker. It does so only if the broker reports its new log dir
+	// before being unfenced.
+	const recoverySteps = "To bring these partitions back online, at the cost of lost records:\n" +
 		"  1. Run an unclean election for each partition that has a live replica.\n" +
 		"  2. Start an empty broker with the dead broker's id, and remove dead = true.\n" +
 		"  3. Run an unclean election for each partition that still has no leader."
 	const effect = "No live broker has an in-sync replica, so the data stays unavailable unless a dead broker comes back."
 	// Partitions are grouped by the name of their special topic. All ordinary topics share one group.
 	const ordinaryTopics = ""
-	advice := map[string]string{ordinaryTopics: keepTheRest}
+	advice := map[string]string{ordinaryTopics: recoverySteps}
 	lost := map[string][]state.TopicPartition{}
 	for _, tp := range c.partitionsWhere(c.isLost) {
 		group := ordinaryTopics
 		if kind, _ := specialtopics.Of(tp.Topic); kind != nil {
 			group = tp.Topic
-			advice[group] = "Keep the topic: " + kind.Owner + " needs its other partitions. " + keepTheRest
+			advice[group] = "Keep the topic: " + kind.Owner + " needs its other partitions. " + recoverySteps
 		}
 		lost[group] = append(lost[group], tp)
 	}
@@ -211,6 +211,7 @@ func lostPartitions(c *cluster) (found []Finding) {
 func (c *cluster) uncleanElections(lost []state.TopicPartition) (remedies []diag.Remedy) {
 	var now, later []state.TopicPartition
 	for _, tp := range lost {
+		// For a plan, c.snapshot is a prediction. c.live shows which moves are running now.
 		if live := c.live.Partition(tp); live == nil || live.InFlight() {
 			continue
 		}
@@ -314,15 +315,15 @@ func brokersWithoutLeaders(c *cluster) (found []Finding) {
 			alive++
 		}
 	}
-	share := leaders / max(1, alive)
-	if share < 2 {
+	leadersPerBroker := leaders / max(1, alive)
+	if leadersPerBroker < 2 {
 		return nil // With so few partitions, a broker can lead none by chance.
 	}
 	for _, b := range c.snapshot.Brokers {
 		block := c.config.DeclaredBroker(b.ID)
 		shouldLead := b.Alive && !block.Drain && !block.NoLeaders
 		load := loads.Get(b.ID)
-		couldLeadShare := load.replicas >= share
+		couldLeadShare := load.replicas >= leadersPerBroker
 		if shouldLead && couldLeadShare && load.leaders == 0 {
 			found = append(found, Finding{
 				Code:    leadersAway,
@@ -343,8 +344,8 @@ func brokersWithoutLeaders(c *cluster) (found []Finding) {
 
 const leadersAway = "leaders_away"
 
-// joinBrokersWithoutLeaders replaces the findings of brokersWithoutLeaders with a single one. The rule itself keeps
-// them apart, so that Compare can tell which brokers a plan adds.
+// joinBrokersWithoutLeaders replaces the findings of brokersWithoutLeaders with a single one. They start as one
+// finding per broker, so that Compare can tell which of them a plan causes.
 func joinBrokersWithoutLeaders(found []Finding) []Finding {
 	hasCode := func(f Finding) bool { return f.Code == leadersAway }
 	ids := lists.Map(lists.Filter(found, hasCode), func(f Finding) state.BrokerID {

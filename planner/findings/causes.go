@@ -49,14 +49,15 @@ func Triage(d *config.Desired, s *state.Snapshot) (causes, others []Finding) {
 		f.Detail = strings.TrimSpace(h.effect(s, f.Partitions) + f.Detail)
 		causes = append(causes, f)
 	}
-	mostHarmfulFirst := func(a, b Finding) int { return slices.Compare(h.weight(c, &b), h.weight(c, &a)) }
+	mostHarmfulFirst := func(a, b Finding) int { return slices.Compare(h.sortKey(c, &b), h.sortKey(c, &a)) }
 	slices.SortStableFunc(causes, mostHarmfulFirst)
 	h.adviseLowerMinISR(d, s, causes)
 	adviseSpread(d, others)
-	controller, _ := MissingController(s.Unread)
-	return slices.Concat(controller, causes, MissingVoters(s)), others
+	missingController, _ := MissingController(s.Unread)
+	return slices.Concat(missingController, causes, MissingVoters(s)), others
 }
 
+// isCause reports whether a finding needs action now, and is not just a symptom or a risk.
 func isCause(f *Finding) bool {
 	switch f.Code {
 	case "broker_lags":
@@ -64,7 +65,8 @@ func isCause(f *Finding) bool {
 	case "rf_below_min_isr":
 		return len(f.Partitions) > 0
 	case "disk_will_fill":
-		return f.figure.timeLeft > 0 && f.figure.timeLeft < state.Day
+		fillsLater := f.figure.timeLeft > 0
+		return fillsLater && f.figure.timeLeft < state.Day
 	}
 	return f.Kind() == diag.Broken
 }
@@ -93,14 +95,14 @@ func (h harm) effect(s *state.Snapshot, partitions []state.TopicPartition) (text
 	if len(unwritable) > 0 {
 		text += fmt.Sprintf("Producers with acks=all fail on %s.\n", phrase.List("%s", unwritable))
 	}
-	lacksMinISR := func(tp state.TopicPartition) bool {
+	hasUnknownMinISR := func(tp state.TopicPartition) bool {
 		_, known := s.Topic(tp.Topic).MinISR()
 		return !known
 	}
 	switch {
 	case text != "" || len(partitions) == 0:
 		return text
-	case slices.ContainsFunc(partitions, lacksMinISR):
+	case slices.ContainsFunc(partitions, hasUnknownMinISR):
 		return "Clients can still read. Whether they can write is unknown.\n"
 	}
 	return "Clients can still read and write.\n"
@@ -116,8 +118,8 @@ func (h harm) adviseLowerMinISR(d *config.Desired, s *state.Snapshot, causes []F
 	}
 }
 
-// weight returns the sort key of a cause. It has three counts of partitions, the most important first.
-func (h harm) weight(c *cluster, f *Finding) []int {
+// sortKey measures the harm of a cause as three counts of partitions, the most important first.
+func (h harm) sortKey(c *cluster, f *Finding) []int {
 	offline, unwritable := h.split(f.Partitions)
 	onlineAfterRepair := offline
 	if id, isBroker := f.Address.Broker(); isBroker {
@@ -128,7 +130,7 @@ func (h harm) weight(c *cluster, f *Finding) []int {
 }
 
 // joinDownBrokers replaces the findings of brokers that are down with one finding for each site or rack that has
-// failed.
+// failed completely. Other brokers keep their own findings.
 func joinDownBrokers(c *cluster, found []Finding) []Finding {
 	brokerOf := func(f Finding) state.BrokerID {
 		id, _ := f.Address.Broker()
@@ -188,17 +190,17 @@ func hasAny(replicas, ids []state.BrokerID) bool {
 // brokersNotRebuilt names the brokers that are declared dead, and still have replicas that can be rebuilt. They share
 // one finding, because only one run for all of them repairs the most urgent partitions first.
 func brokersNotRebuilt(c *cluster) []Finding {
-	leftOn := func(ids ...state.BrokerID) []state.TopicPartition {
+	rebuildableOn := func(ids ...state.BrokerID) []state.TopicPartition {
 		canRebuild := func(p *state.Partition) bool { return p.Leader != state.NoLeader && hasAny(p.Replicas, ids) }
 		return c.partitionsWhere(canRebuild)
 	}
-	awaitsRebuild := func(b config.Broker) bool { return b.Dead && !c.alive.Get(b.ID) && len(leftOn(b.ID)) > 0 }
+	awaitsRebuild := func(b config.Broker) bool { return b.Dead && !c.alive.Get(b.ID) && len(rebuildableOn(b.ID)) > 0 }
 	blocks := lists.Filter(c.config.Brokers, awaitsRebuild)
 	if len(blocks) == 0 {
 		return nil
 	}
 	dead := lists.Map(blocks, func(b config.Broker) state.BrokerID { return b.ID })
-	left := leftOn(dead...)
+	left := rebuildableOn(dead...)
 	stillHas := english.PluralWord(len(dead), "is dead, and still has", "are dead, and still have")
 	return []Finding{{
 		Code:    "broker_not_rebuilt",
@@ -284,8 +286,8 @@ func (c *cluster) backlogWords(id state.BrokerID, partitions []state.TopicPartit
 	words := ", and lacks "
 	for _, tp := range partitions {
 		p := c.snapshot.Partition(tp)
-		if has, known := p.Copied[id]; known && p.Size.Known {
-			lacks += max(p.CopySize().Bytes-has, 0)
+		if copied, known := p.Copied[id]; known && p.Size.Known {
+			lacks += max(p.CopySize().Bytes-copied, 0)
 		} else {
 			words = ", and lacks at least "
 		}

@@ -119,8 +119,8 @@ func (t *topicChange) warn(code, attribute, problem string, detail ...string) *F
 	return &t.found[len(t.found)-1]
 }
 
-// editOf returns the value of Finding.edit for an attribute. Configs that take effect together, such as retention.ms
-// and retention.bytes, get the same value, so their findings become one warning.
+// editOf names the edit that a changed attribute belongs to. A topic's findings with the same edit become one warning.
+// Configs that take effect together, such as retention.ms and retention.bytes, count as one edit.
 func (t *topicChange) editOf(attribute string) string {
 	key := strings.TrimPrefix(attribute, "config.")
 	switch {
@@ -177,10 +177,11 @@ func (t *topicChange) isKeyed() bool {
 // and were not tested.
 func harmToOwner(t *topicChange) {
 	kind, _ := specialtopics.Of(t.Topic)
-	if kind == nil || kind.LostRecords == "" {
+	areConsequencesKnown := kind != nil && kind.LostRecords != ""
+	if !areConsequencesKnown {
 		return
 	}
-	var harm []string
+	var harm []string // The first sentence becomes the finding's effect, and the others its detail.
 	attribute := "config." + state.CleanupPolicy
 	isNew := t.Action == plans.Create
 	startsWithTooMany := isNew && kind.SinglePartition && t.Partitions.After > 1
@@ -262,12 +263,13 @@ func lowerMinISR(t *topicChange) {
 // of replicas, but during a move it also counts the new replicas, which are not in sync yet. So a partition with 1
 // replica and a min ISR of 2 accepts writes only until its move starts. Package clustertest tests this on real Kafka.
 func temporaryMinISR(t *topicChange) {
-	if h := t.temporaryMinISR; h != nil {
-		effect := fmt.Sprintf("apply holds min.insync.replicas at %d instead of %d during the copies", h.Value, h.Before)
+	if held := t.temporaryMinISR; held != nil {
+		effect := fmt.Sprintf("apply holds min.insync.replicas at %d instead of %d during the copies",
+			held.Value, held.Before)
 		t.describe("min_isr_held", effect,
 			"Otherwise Kafka would refuse writes with acks=all until they end.",
-			sentenceIf(h.Weakened > 0, "This weakens %s with more replicas: meanwhile, writes need only %s in sync.",
-				phrase.Count(h.Weakened, "other partition"), phrase.Count(h.Value, "replica")))
+			sentenceIf(held.Weakened > 0, "This weakens %s with more replicas: meanwhile, writes need only %s in sync.",
+				phrase.Count(held.Weakened, "other partition"), phrase.Count(held.Value, "replica")))
 	}
 }
 
@@ -293,12 +295,13 @@ func lossCode(k *plans.ConfigChange) string {
 		return "tiered_storage_deleted"
 	case k.Name == state.UncleanElection:
 		return "unclean_election_of_offline"
-	case k.Name != state.CleanupPolicy:
-		return "retention_lowered"
-	case state.Compacts(after) && !state.Compacts(before):
-		return "cleanup_policy_compact"
+	case k.Name == state.CleanupPolicy:
+		if startsCompacting := state.Compacts(after) && !state.Compacts(before); startsCompacting {
+			return "cleanup_policy_compact"
+		}
+		return "cleanup_policy_delete"
 	}
-	return "cleanup_policy_delete"
+	return "retention_lowered"
 }
 
 // deletion says how much data is deleted with a topic.

@@ -70,14 +70,15 @@ func grownInUse(t *topicChange) {
 		}
 	}
 	// According to Kafka's documentation, consumers notice a new partition only after metadata.max.age.ms.
-	late := sentenceIf(len(u.Groups) > 0,
+	skipWarning := sentenceIf(len(u.Groups) > 0,
 		"Consumers with auto.offset.reset=latest may skip the first 5 minutes of records in a new partition.")
 	clients := u.describeClients()
 	remapsKeysInUse := t.movesKeys() && clients != ""
-	if late != "" || remapsKeysInUse {
+	if skipWarning != "" || remapsKeysInUse {
 		const problem = "gets more partitions while it is in use"
-		f := t.warn("grown_topic_in_use", "partitions", problem, clients, late, partitionsStay)
-		f.addition = []string{clients, late}
+		f := t.warn("grown_topic_in_use", "partitions", problem, clients, skipWarning, partitionsStay)
+		// If the finding is joined to another one about the same edit, it contributes only these sentences.
+		f.addition = []string{clients, skipWarning}
 	}
 }
 
@@ -93,8 +94,8 @@ func unreadRecords(t *topicChange) {
 		if p := &t.before.Partitions[j]; p.Offsets != nil {
 			records := recordCount(t.before, p)
 			kept := math.Round(t.keptShare(p) * float64(records))
-			for group, at := range p.Offsets.Committed {
-				if unread := t.before.Lag(p, at); float64(unread) > kept {
+			for group, committed := range p.Offsets.Committed {
+				if unread := t.before.Lag(p, committed); float64(unread) > kept {
 					behind[group] = true
 				}
 			}
@@ -159,7 +160,8 @@ func (t *topicChange) shareWithinAge(p *state.Partition, ms float64) float64 {
 			return byRate
 		}
 	}
-	// Without a reliable rate, assume that the records span the old retention.ms.
+	// Without a reliable rate, assume that the records span the old retention.ms. The estimate by rate is then
+	// only an upper limit.
 	retentionMs, isKnown := t.configs.Before.Number(state.RetentionMs)
 	expiresByAge := isKnown && retentionMs > 0 && t.configs.Before.Has(state.CleanupPolicy, "delete")
 	if !expiresByAge {
@@ -223,10 +225,11 @@ func tooFewInSync(t *topicChange) {
 		return
 	}
 	c, refusing := t.cluster, 0
+	clusterBefore, clusterAfter := c.live, c.snapshot
 	for i := range t.before.Partitions {
 		before, after := &t.before.Partitions[i], &t.after.Partitions[i]
-		wasWritable := len(before.ISR) >= c.live.RequiredISR(before, c.minISR(t.before))
-		isWritable := len(after.ISR) >= c.snapshot.RequiredISR(after, c.minISR(t.after))
+		wasWritable := len(before.ISR) >= clusterBefore.RequiredISR(before, c.minISR(t.before))
+		isWritable := len(after.ISR) >= clusterAfter.RequiredISR(after, c.minISR(t.after))
 		if wasWritable && !isWritable {
 			refusing++
 		}
@@ -300,8 +303,8 @@ func otherTimestamps(t *topicChange) {
 // again every ten minutes, which undoes the change (MirrorSourceConnector.syncTopicConfigs). That was not
 // tested.
 func changedMirror(t *topicChange) {
-	isCopied := func(k plans.ConfigChange) bool { return k.Name != state.MinISRConfig && k.Name != timestampType }
-	if t.Action != plans.Update || !slices.ContainsFunc(t.Config, isCopied) {
+	isMirrored := func(k plans.ConfigChange) bool { return k.Name != state.MinISRConfig && k.Name != timestampType }
+	if t.Action != plans.Update || !slices.ContainsFunc(t.Config, isMirrored) {
 		return
 	}
 	if alias := t.cluster.usage().mirrorSource(t.Topic); alias != "" {

@@ -16,8 +16,8 @@ type cluster struct {
 	config *config.Desired
 	// snapshot is the state to diagnose. For a plan, it is the predicted state with or without the plan.
 	snapshot *state.Snapshot
-	// live is the state that was read, in which sizes and rates were measured. Without a plan, both fields
-	// are the same.
+	// live is the state that was read, in which sizes and rates were measured. Without a plan, it is
+	// the same as snapshot.
 	live *state.Snapshot
 
 	inheritance *state.Inheritance

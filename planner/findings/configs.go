@@ -49,19 +49,19 @@ var configConditions = []struct {
 	}, {
 		keys:      []string{"compression.gzip.level"},
 		dependsOn: compression, holds: valueContains("gzip"),
-		advice: onlyForBrokers,
+		advice: codecLevelAdvice,
 	}, {
 		keys:      []string{"compression.lz4.level"},
 		dependsOn: compression, holds: valueContains("lz4"),
-		advice: onlyForBrokers,
+		advice: codecLevelAdvice,
 	}, {
 		keys:      []string{"compression.zstd.level"},
 		dependsOn: compression, holds: valueContains("zstd"),
-		advice: onlyForBrokers,
+		advice: codecLevelAdvice,
 	},
 }
 
-const onlyForBrokers = "It applies only if brokers compress with that codec."
+const codecLevelAdvice = "It applies only if brokers compress with that codec."
 
 // valueContains returns a test for whether a config's value contains a word, in upper or lower case.
 func valueContains(word string) func(string) bool {
@@ -131,19 +131,20 @@ func smallSegment(c *cluster, t *state.Topic) *Finding {
 	// Kafka's smallest segment is 1 MiB, and its default for max.message.bytes is 1 MiB plus this header. That pair must
 	// not cause a finding.
 	const batchHeader = 12
-	segment := int64(topicconfig.IntValue(c.value(t, state.SegmentBytes)))
-	batch := int64(topicconfig.IntValue(c.value(t, maxBatchBytes)))
-	isUnknown := segment == 0
-	batchFits := batch <= segment+batchHeader
+	segmentBytes := int64(topicconfig.IntValue(c.value(t, state.SegmentBytes)))
+	batchBytes := int64(topicconfig.IntValue(c.value(t, maxBatchBytes)))
+	isUnknown := segmentBytes == 0
+	batchFits := batchBytes <= segmentBytes+batchHeader
 	if isUnknown || batchFits {
 		return nil
 	}
 	problem := fmt.Sprintf("has %s (%s) below %s (%s)",
-		state.SegmentBytes, phrase.Bytes(segment), maxBatchBytes, phrase.Bytes(batch))
+		state.SegmentBytes, phrase.Bytes(segmentBytes), maxBatchBytes, phrase.Bytes(batchBytes))
 	f := c.aboutTopic("segment_below_batch", t.Name, "config."+state.SegmentBytes, problem,
 		"Kafka refuses a batch that is larger than a segment. "+
 			"A new replica cannot copy such a batch either, and never gets in sync. Raise segment.bytes.")
-	f.figure = figure{value: batch - segment, words: phrase.Bytes(segment) + " and " + phrase.Bytes(batch)}
+	excess := batchBytes - segmentBytes
+	f.figure = figure{value: excess, words: phrase.Bytes(segmentBytes) + " and " + phrase.Bytes(batchBytes)}
 	return f
 }
 
@@ -161,7 +162,7 @@ func configsOfKafka3(c *cluster) (found []Finding) {
 		}
 		for _, key := range slices.Sorted(maps.Keys(problems)) {
 			detail := "Kafka 4.0 has removed this config. Remove it before you upgrade."
-			if info, exists := state.TopicConfigNamed(key); exists {
+			if info, existsInKafka4 := state.TopicConfigNamed(key); existsInKafka4 {
 				detail = fmt.Sprintf("A broker of Kafka 4 can fail to start with it. "+
 					"Raise it to %.0f or more before you upgrade.", info.Valid.Min)
 			}

@@ -13,7 +13,8 @@ import (
 
 // This file names the disks that are nearly full, or that will fill up according to state.DiskForecast.
 
-// FullSoon is a warning threshold. If a disk gets copies and fills within this time, the plan and apply's result warn.
+// FullSoon is a threshold for disks that get copies. If such a disk fills within this time, a warning appears in the
+// plan and in the result of apply.
 const FullSoon = time.Hour
 
 // fillingDisks names the brokers whose disks fill up before their topics reach their limits. It returns one finding
@@ -43,7 +44,8 @@ func fillingDisks(c *cluster) []Finding {
 	f.figure = figure{value: bytes, words: phrase.Bytes(bytes), none: "nothing"}
 	when := ""
 	hasUnknownSpeed := func(t state.TopicGrowth) bool { return t.SpeedUnknown }
-	if left > 0 && !slices.ContainsFunc(first.Growing(left), hasUnknownSpeed) {
+	isAlreadyFull := left <= 0
+	if !isAlreadyFull && !slices.ContainsFunc(first.Growing(left), hasUnknownSpeed) {
 		when = sentenceIf(brokers > 1, ", the first") + " in " + phrase.Roughly(left)
 	}
 	f.figure.timeLeft = left
@@ -85,7 +87,7 @@ func disksFillingDuringRun(p *placedPlan) []Finding {
 }
 
 // lackingSpace returns the disks of a broker that fill up, and the bytes that they lack. One log dir can fill while
-// the others have space. The broker's disk can be nil.
+// the others have space. The argument stands for all of the broker's log dirs together, and can be nil.
 func lackingSpace(broker *state.Disk) (filling []*state.Disk, bytes float64) {
 	if broker == nil {
 		return nil, 0
@@ -106,7 +108,7 @@ func lackingSpace(broker *state.Disk) (filling []*state.Disk, bytes float64) {
 // firstFull returns the disk that is full first, and the time until then.
 func firstFull(filling []*state.Disk) (first *state.Disk, left time.Duration) {
 	for _, d := range filling {
-		// FullIn is costly, so call it only for a disk that is already full a second before the earliest one so far.
+		// FullIn is costly. UsedAt is enough to show whether d fills at least a second sooner than the first so far.
 		isFullSooner := left > 0 && d.UsedAt(left-time.Second) >= d.Capacity
 		if first == nil || isFullSooner {
 			first = d
@@ -130,17 +132,17 @@ func describeFilling(c *cluster, d *state.Disk, left time.Duration) Finding {
 	}
 	why := fmt.Sprintf("%s has a capacity of %s, and needs %s within a year. Topic %q adds %s of the growth.",
 		name, phrase.Bytes(d.Capacity), phrase.Bytes(d.Capacity+d.Lacking()), cause.Topic, phrase.Bytes(cause.Bytes))
-	untilFull := d.Growing(max(left, time.Second))
+	growingUntilFull := d.Growing(max(left, time.Second)) // For a full disk, left is 0 and would show no growth.
 	// If the disk fills within a day, what grows until then matters more than what grows within a year.
-	fillsWithinDay := left < state.Day && len(untilFull) > 0
+	fillsWithinDay := left < state.Day && len(growingUntilFull) > 0
 	if fillsWithinDay && !cause.Changed {
-		cause = untilFull[0]
+		cause = growingUntilFull[0]
 		why = fmt.Sprintf("%s has %s of %s free%s. %s", name, phrase.Bytes(d.Capacity-d.Planned), phrase.Bytes(d.Capacity),
 			sentenceIf(d.Planned != d.Used, " once its moves are counted, but not its growth"), FastestGrowing(d, left))
 	}
 	isNew := c.live.Topic(cause.Topic) == nil
 	f := Finding{Code: "disk_will_fill", isImminent: left < 30*state.Day}
-	f.Detail = joinSentences(why, basisOf(untilFull, c.live.TrafficPeriod), spaceAdvice(c, cause.Topic),
+	f.Detail = joinSentences(why, basisOf(growingUntilFull, c.live.TrafficPeriod), spaceAdvice(c, cause.Topic),
 		sentenceIf(isNew, "retention.bytes limits each partition, not the topic."))
 	if cause.Changed {
 		f.Address = plans.TopicAddress(cause.Topic)

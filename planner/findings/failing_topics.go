@@ -12,12 +12,11 @@ import (
 
 // This file keeps a plan from looking like an all-clear while the clients of its topics fail.
 
-// stillFailing names the partitions in a plan's scope that refuse writes now, and still do after the plan. The
-// argument with is the cluster after the plan.
+// stillFailing names the partitions in a plan's scope that refuse writes now, and still do after the plan.
 //
 // For example, a plan with -target topic.orders can be empty although that topic's brokers are dead. Rebuilding their
 // replicas needs these brokers in the scope.
-func stillFailing(with *cluster, c Change) []Finding {
+func stillFailing(afterPlan *cluster, c Change) []Finding {
 	if c.Plan == nil {
 		return nil
 	}
@@ -29,11 +28,11 @@ func stillFailing(with *cluster, c Change) []Finding {
 		}
 		after := c.With.Partition(tp)
 		stillFails := after != nil && failsClients(c.With, tp, after)
-		if !stillFails || with.isLost(after) { // lostPartitions names the lost ones.
+		if !stillFails || afterPlan.isLost(after) { // lostPartitions names the lost ones.
 			continue
 		}
 		// If a repair is in scope, and yet is not planned, another finding or an error says why.
-		dead := lists.Filter(after.Replicas, func(id state.BrokerID) bool { return with.isGivenUp(after, id) })
+		dead := lists.Filter(after.Replicas, func(id state.BrokerID) bool { return afterPlan.isGivenUp(after, id) })
 		if slices.ContainsFunc(dead, func(id state.BrokerID) bool { return c.Plan.Scope.Has(plans.BrokerAddress(id)) }) {
 			continue
 		}
@@ -59,14 +58,15 @@ func failsClients(s *state.Snapshot, tp state.TopicPartition, p *state.Partition
 	return isKnown && !s.Writable(p, minISR) && len(p.OutOfSync()) > 0
 }
 
-// isGivenUp reports whether a partition's replica is lost with a broker or a log dir that is declared dead.
+// isGivenUp reports whether a partition's replica is lost for good. Either its broker is down and declared dead,
+// or the replica is offline and its broker has an offline log dir that is declared dead or draining.
 func (c *cluster) isGivenUp(p *state.Partition, id state.BrokerID) bool {
 	block := c.config.DeclaredBroker(id)
 	if !c.alive.Get(id) {
 		return block.Dead
 	}
-	isEmptied := func(d state.LogDir) bool { return d.Offline && block.LogDirs.At(d.Path).Empties() }
-	return slices.Contains(p.Offline, id) && slices.ContainsFunc(c.snapshot.Broker(id).LogDirs, isEmptied)
+	isDirGivenUp := func(d state.LogDir) bool { return d.Offline && block.LogDirs.At(d.Path).Empties() }
+	return slices.Contains(p.Offline, id) && slices.ContainsFunc(c.snapshot.Broker(id).LogDirs, isDirGivenUp)
 }
 
 // describeFailing returns the finding for partitions that keep refusing writes. The argument toRebuild lists the

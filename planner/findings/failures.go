@@ -23,8 +23,10 @@ type effect int
 const (
 	goesOffline   effect = iota // No in-sync replica is left.
 	refusesWrites               // Too few in-sync replicas are left for acks=all.
-	numEffects                  // This is the number of harmful effects, for arrays.
-	survives      = numEffects
+	survives                    // The failure does no harm.
+
+	// numEffects is the number of harmful effects, which are those before survives.
+	numEffects = survives
 )
 
 // domains are the failure domains of one kind: all brokers, all racks or all sites.
@@ -86,8 +88,8 @@ func failureDomains(c *cluster) (brokers, racks, sites *domains) {
 			}
 			reported := survives
 			if isNew := j >= existing; isNew {
-				// One broker can only take down a new partition if its topic has too few replicas, and weakTopics
-				// reports that.
+				// The failure of one broker harms a new partition only if its topic has too few replicas. weakTopics
+				// reports that, so even the worst effect counts as reported.
 				reported = goesOffline
 			}
 			ofBroker := brokers.addPartition(tp, inSync, needed, reported)
@@ -288,8 +290,11 @@ func (r *failureRisk) detail(list []exposure) string {
 		r.name(r.worstDomain()), fewNames(topics), r.advice(topics))
 }
 
-// markIfWorse is Finding.markIfWorse for the risk of a failure. The risk is worse if the worst failure harms more
-// partitions, or if all failures together do. Moving risk between the less harmful failures does not count.
+// markIfWorse reports whether a plan makes the risk worse. If so, it adds the comparison to the finding f. The
+// argument old is the same finding before the plan, or nil.
+//
+// The risk is worse if the worst failure harms more partitions, or if all failures together do. Moving risk between
+// the less harmful failures does not count.
 func (r *failureRisk) markIfWorse(f, old *Finding) bool {
 	harmless := &domains{impacts: make([]plans.FailureImpact, len(r.impacts))}
 	before := &failureRisk{domains: harmless, effect: r.effect}
@@ -329,7 +334,8 @@ func (r *failureRisk) advice(topics []string) string {
 	}
 	sizes := r.usableBrokers()
 	for _, name := range topics {
-		t, survivors := r.cluster.snapshot.Topic(name), 1
+		t := r.cluster.snapshot.Topic(name)
+		survivors := 1 // One surviving replica keeps a partition online.
 		if r.effect == refusesWrites {
 			survivors = r.cluster.minISR(t)
 		}

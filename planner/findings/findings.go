@@ -95,7 +95,7 @@ type Finding struct {
 	// settings lists the keys that the finding is about, if it is about single keys. The plan of a merge shows such a
 	// finding if it is new, or if the merge changes one of these keys.
 	settings []plans.Key
-	// newlyAffected are the topics with partitions that the plan newly exposes to the failure in the field risk.
+	// newlyAffected are the topics with partitions that are at risk with the plan, but not without it.
 	newlyAffected []string
 	// risk is set if the finding is about a possible failure. The finding is then shown only if it has Partitions.
 	risk *failureRisk
@@ -136,6 +136,7 @@ type figure struct {
 func Diagnose(d *config.Desired, s *state.Snapshot) []Finding {
 	found := joinBrokersWithoutLeaders(diagnose(liveCluster(d, s)))
 	return slices.DeleteFunc(found, func(f Finding) bool {
+		// A risk lists only the partitions that no other finding explains.
 		isExplainedElsewhere := f.risk != nil && len(f.Partitions) == 0
 		return isExplainedElsewhere || d.IgnoredWarnings.Has(f.Code, f.Topic())
 	})
@@ -166,7 +167,8 @@ type Change struct {
 // Compare returns these findings about a plan:
 //   - the effects of the plan's changes
 //   - the problems that are new or worse with the plan, whose summaries also give the size without the plan
-//   - the problems in the plan's scope that are Broken or Ineffective, even if they are old
+//   - the problems in the plan's scope that are Broken or Ineffective, or fail now, even if they are old
+//   - the disks that fill soon, if the plan copies data to their brokers
 //   - the topics in scope that will still refuse writes
 //
 // The result includes the findings that the configuration turns off, since policies see them.
@@ -185,10 +187,10 @@ func Compare(d *config.Desired, c Change) (shown []Finding) {
 	diagnosing.Wait()
 	for _, f := range after {
 		old := before[key{f.Code, f.subject}]
-		isBroken := f.Kind() == diag.Broken || f.Kind() == diag.Ineffective || f.failsNow
-		isBrokenInScope := isBroken && f.Concerns(c.InScope) && !c.leavesAlone(f.settings)
+		isFailing := f.Kind() == diag.Broken || f.Kind() == diag.Ineffective || f.failsNow
+		isFailingInScope := isFailing && f.Concerns(c.InScope) && !c.isUnrelatedMerge(f.settings)
 		isNewOrWorse := f.markIfWorse(old)
-		if isNewOrWorse || c.copiesTo(f.fullSoon) || isBrokenInScope {
+		if isNewOrWorse || c.copiesTo(f.fullSoon) || isFailingInScope {
 			shown = append(shown, f)
 		}
 	}
@@ -206,8 +208,8 @@ func (c Change) copiesTo(brokers []state.BrokerID) bool {
 	return slices.ContainsFunc(c.Plan.LogDirMoves, movesOnListed) || slices.ContainsFunc(c.Plan.Changes, copiesToListed)
 }
 
-// leavesAlone reports whether the plan belongs to a merge that changes none of the given settings.
-func (c Change) leavesAlone(settings []plans.Key) bool {
+// isUnrelatedMerge reports whether the plan belongs to a merge that changes none of the given settings.
+func (c Change) isUnrelatedMerge(settings []plans.Key) bool {
 	isOfMerge := c.Plan != nil && c.Plan.Scope.ByKeys
 	return isOfMerge && len(settings) > 0 && !slices.ContainsFunc(settings, c.Plan.Scope.HasKey)
 }
@@ -270,7 +272,7 @@ func Diagnostics(found []Finding) []diag.Diagnostic {
 	out := make([]diag.Diagnostic, len(found))
 	for i := range found {
 		out[i] = found[i].Warning()
-		if found[i].Kind() <= diag.Outage {
+		if found[i].Kind() <= diag.Outage { // Lower kinds are more serious.
 			out[i].Severity = diag.SeverityError
 		}
 	}

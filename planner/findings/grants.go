@@ -15,6 +15,7 @@ import (
 )
 
 // This file names the declared ACLs that cannot work, and the DENY rules that a plan removes.
+// c.live is the cluster as it was read. c.snapshot is the state to diagnose, such as the cluster after a plan.
 
 // ineffectiveGrants names the declared ACLs that cannot give a client access.
 func ineffectiveGrants(c *cluster) (found []Finding) {
@@ -22,12 +23,12 @@ func ineffectiveGrants(c *cluster) (found []Finding) {
 		return nil
 	}
 	denials := lists.Filter(c.snapshot.ACLs(), func(acl state.ACL) bool { return acl.Deny })
-	others := undeclaredPrincipals(c)
+	undeclared := undeclaredPrincipals(c)
 	type identity struct{ code, subject string }
 	indexOf := map[identity]int{}
 	for i := range c.config.Principals {
 		block := &c.config.Principals[i]
-		meant := usualSpelling(block.Name, others)
+		meant := usualSpelling(block.Name, undeclared)
 		for _, acl := range block.ACLs {
 			// ACLs with the same mistake share one finding, which lists them all in its settings.
 			for _, f := range slices.Concat(misspellings(block.Name, meant, acl), c.uselessGrant(acl, denials)) {
@@ -146,7 +147,7 @@ func hostAdvice(host string) string {
 	case err != nil:
 		return "Kafka compares it with the IP address of a client, and knows no names or patterns. " +
 			"List the addresses instead."
-	case address.Is4(), address.Zone() != "":
+	case address.Is4(), address.Zone() != "": // Only IPv6 addresses without a zone are checked for their spelling.
 		return ""
 	}
 	// Java writes "::ffff:10.0.0.1" as "10.0.0.1", and "::1" as "0:0:0:0:0:0:0:1".
@@ -190,29 +191,30 @@ func undeclaredPrincipals(c *cluster) map[string]string {
 	for i := range c.config.Principals {
 		declared[c.config.Principals[i].Name] = true
 	}
-	others := map[string]string{}
+	undeclared := map[string]string{}
 	for _, acl := range c.live.ACLs() {
 		if !declared[acl.Principal] {
-			others[strings.ToLower(acl.Principal)] = acl.Principal
+			undeclared[strings.ToLower(acl.Principal)] = acl.Principal
 		}
 	}
 	for _, acl := range c.live.ACLs() {
 		if declared[acl.Principal] {
-			delete(others, strings.ToLower(acl.Principal))
+			delete(undeclared, strings.ToLower(acl.Principal))
 		}
 	}
-	return others
+	return undeclared
 }
 
 // certificatePart matches the start of a part of a distinguished name, with the spaces around it. In
-// "CN=till , ou = shop", the second match is "l , ou = ". The "l" shows that the comma is not escaped.
+// "CN=till , ou = shop", the second match is "l , ou = ". The match includes the character before the comma
+// (here "l"), to rule out a comma that is escaped with a backslash.
 var certificatePart = regexp.MustCompile(`(?i)(^|[^\\ ] *,) *(CN|OU|O|L|ST|C|DC|UID|STREET) *= *`)
 
 // usualSpelling returns a principal in the spelling that Kafka gives to clients. The type is "User". A certificate
 // is named as in RFC 2253, with upper-case keys and no spaces around commas. This comes from Kafka's
-// source (DefaultKafkaPrincipalBuilder), and was not tested. If a principal in the map others differs only
+// source (DefaultKafkaPrincipalBuilder), and was not tested. If a principal in the map undeclared differs only
 // in case, its spelling is returned.
-func usualSpelling(principal string, others map[string]string) string {
+func usualSpelling(principal string, undeclared map[string]string) string {
 	kind, name, _ := strings.Cut(principal, ":")
 	if strings.EqualFold(kind, "User") {
 		kind = "User"
@@ -223,7 +225,7 @@ func usualSpelling(principal string, others map[string]string) string {
 		return strings.ReplaceAll(upToComma, " ", "") + strings.ToUpper(key) + "="
 	})
 	spelling := kind + ":" + name
-	if other, exists := others[strings.ToLower(spelling)]; exists {
+	if other, exists := undeclared[strings.ToLower(spelling)]; exists {
 		return other
 	}
 	return spelling

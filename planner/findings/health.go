@@ -67,7 +67,7 @@ func unhealthyPartitions(c *cluster) (found []Finding) {
 	for i := range c.snapshot.Topics {
 		t := &c.snapshot.Topics[i]
 		minISR, _ := t.MinISR()
-		minISR = cmp.Or(t.TemporaryMinISR, minISR)
+		minISR = cmp.Or(t.TemporaryMinISR, minISR) // While apply has lowered the min ISR, the lower value counts.
 		for j := range t.Partitions {
 			for r := range healthRules {
 				if p := &t.Partitions[j]; healthRules[r].holds(c.snapshot, p, minISR) {
@@ -77,6 +77,7 @@ func unhealthyPartitions(c *cluster) (found []Finding) {
 		}
 	}
 	for r, rule := range healthRules {
+		// On a hosted cluster, the service chooses the leaders.
 		isUpToTheHost := rule.code == NotPreferred && c.config.Cluster.Hosted
 		if n := len(affected[r]); n > 0 && !isUpToTheHost {
 			advice := rule.advice
@@ -101,11 +102,13 @@ func unhealthyPartitions(c *cluster) (found []Finding) {
 // preferred leader must not lead, which can happen after a cancelled move, it suggests the demotion instead.
 // The text follows a list of partitions, so it begins with a full stop.
 func electionAdvice(d *config.Desired, s *state.Snapshot, partitions []state.TopicPartition) (string, []diag.Remedy) {
-	prefersDead := func(tp state.TopicPartition) bool {
+	// A broker that is declared dead can still be running and in sync.
+	wouldElectDead := func(tp state.TopicPartition) bool {
 		p := s.Partition(tp)
-		return d.DeclaredBroker(p.Replicas[0]).Dead && slices.Contains(p.ISR, p.Replicas[0])
+		preferred := p.Replicas[0]
+		return d.DeclaredBroker(preferred).Dead && slices.Contains(p.ISR, preferred)
 	}
-	if slices.ContainsFunc(partitions, prefersDead) {
+	if slices.ContainsFunc(partitions, wouldElectDead) {
 		return ". A broker that is declared dead is among their preferred leaders.", nil
 	}
 	if demoted := demotedAmongPreferred(d, s, partitions); len(demoted) > 0 {
@@ -125,8 +128,10 @@ func electionAdvice(d *config.Desired, s *state.Snapshot, partitions []state.Top
 func demotedAmongPreferred(d *config.Desired, s *state.Snapshot, partitions []state.TopicPartition) []state.BrokerID {
 	var demoted []state.BrokerID
 	for _, tp := range partitions {
-		if p := s.Partition(tp); d.DeclaredBroker(p.Replicas[0]).NoLeaders && !d.DeclaredBroker(p.Leader).NoLeaders {
-			demoted = state.Union(demoted, p.Replicas[0])
+		p := s.Partition(tp)
+		preferred := p.Replicas[0]
+		if d.DeclaredBroker(preferred).NoLeaders && !d.DeclaredBroker(p.Leader).NoLeaders {
+			demoted = state.Union(demoted, preferred)
 		}
 	}
 	slices.Sort(demoted)

@@ -24,8 +24,8 @@ var inheritedRules = []func(t *topicChange){
 // source, and was not tested.
 var internalRules = []func(t *topicChange){lowerMinISR, lowerBatchLimit, tooFewInSync}
 
-// diagnoseInherited returns the findings about the topics that inherit a plan's new broker defaults. c is the
-// cluster after the plan.
+// diagnoseInherited returns the findings about the topics that inherit a plan's new broker defaults. c.live is
+// the cluster before the plan, and c.snapshot is the cluster after it.
 func diagnoseInherited(c *cluster, p *plans.Plan) (found []Finding) {
 	defaults := p.DefaultsChange()
 	if defaults == nil {
@@ -33,7 +33,8 @@ func diagnoseInherited(c *cluster, p *plans.Plan) (found []Finding) {
 	}
 	for i := range c.live.Topics {
 		before := &c.live.Topics[i]
-		after, change := c.snapshot.Topic(before.Name), p.InheritedChange(before.Name)
+		after := c.snapshot.Topic(before.Name)
+		change := p.InheritedChange(before.Name)
 		if change == nil || after == nil {
 			continue
 		}

@@ -19,7 +19,8 @@ import (
 func AddLimitsInEffect(d *config.Desired, live, after *state.Snapshot, p *plans.Plan) {
 	c := newCluster(d, live, after)
 	for i := range p.Changes {
-		if change := &p.Changes[i]; change.Changed(state.RetentionMs) != nil || change.Changed(state.RetentionBytes) != nil {
+		change := &p.Changes[i]
+		if change.Changed(state.RetentionMs) != nil || change.Changed(state.RetentionBytes) != nil {
 			change.InEffect = retentionInEffect(c, live.Topic(change.Topic), after.Topic(change.Topic))
 		}
 	}
@@ -34,9 +35,9 @@ func AddLimitsInEffect(d *config.Desired, live, after *state.Snapshot, p *plans.
 type retained struct {
 	// seconds is the age that the records of the busiest partition reach. It can be +Inf.
 	seconds float64
-	// bytes counts each partition once.
+	// bytes is the size of all partitions, counting one replica of each.
 	bytes float64
-	// bySize means that retention.bytes decides that age.
+	// bySize means that retention.bytes deletes records before retention.ms does.
 	bySize bool
 }
 
@@ -86,7 +87,8 @@ func retentionLimits(c *cluster, before, after *state.Topic) (oldLimit, newLimit
 	return c.inheritance.RetentionOf(before).Total, c.inheritance.RetentionOf(after).Total, true
 }
 
-// retentionInEffect returns plans.Change.InEffect, or "" if the topic has no measured traffic.
+// retentionInEffect describes how much data a topic keeps before and after a plan, for plans.Change.InEffect. It
+// returns "" if the limits do not change, or if the topic has no measured traffic.
 func retentionInEffect(c *cluster, before, after *state.Topic) string {
 	oldLimit, newLimit, ok := retentionLimits(c, before, after)
 	if !ok || oldLimit == newLimit {

@@ -117,7 +117,7 @@ func clusterCodes(d *config.Desired, p *plans.Plan) (codes []string) {
 	}
 	for _, c := range p.Values {
 		codes = append(codes, "limits_ballast")
-		isOfAbsentPrincipal := c.Cause != ""
+		isOfAbsentPrincipal := c.Cause != "" // Only an absent_principal block sets Cause.
 		if !isOfAbsentPrincipal && slices.ContainsFunc(c.Values, isByteRate) {
 			codes = append(codes, "quota_throttles")
 		}
@@ -159,7 +159,8 @@ func isHarmless(k plans.ConfigChange, live *state.Topic) bool {
 	after := plans.ParseLimit(*k.After)
 	switch k.Name {
 	case state.MinISRConfig:
-		return !slices.ContainsFunc(live.Partitions, func(p state.Partition) bool { return int64(len(p.ISR)) < after })
+		hasTooFewInSync := func(p state.Partition) bool { return int64(len(p.ISR)) < after }
+		return !slices.ContainsFunc(live.Partitions, hasTooFewInSync)
 	case compression:
 		return *k.After != "uncompressed"
 	case maxBatchBytes, maxDecompressedBytes, maxPastMs, maxFutureMs, maxDifferenceMs:
@@ -175,11 +176,12 @@ func needsSpace(c *plans.Change, configs plans.ConfigTransition) bool {
 		return plans.ParseLimit(value) < math.MaxInt64
 	}
 	addsPartitions := c.Action != plans.Delete && c.Partitions != nil
+	// These limits apply per partition, so more partitions can hold more data.
 	isLimitedBySize := hasLimit(state.RetentionBytes) || hasLimit(state.LocalRetentionBytes)
 	if hasCopies(c) || (addsPartitions && isLimitedBySize) {
 		return true
 	}
-	return c.Action == plans.Update && slices.ContainsFunc(c.Config, func(k plans.ConfigChange) bool {
+	mayKeepMoreData := func(k plans.ConfigChange) bool {
 		before, isKnown := configs.Before(k.Name)
 		_, after := k.Values()
 		switch k.Name {
@@ -189,5 +191,6 @@ func needsSpace(c *plans.Change, configs plans.ConfigTransition) bool {
 			return before != after
 		}
 		return false
-	})
+	}
+	return c.Action == plans.Update && slices.ContainsFunc(c.Config, mayKeepMoreData)
 }

@@ -29,11 +29,11 @@ const minJournalRate = 10_000
 func limitsOfBallast(c *cluster, p *plans.Plan) (found []Finding) {
 	for _, change := range p.Values {
 		for _, v := range change.Values {
-			least := ownLimits[v.Name]
+			needed := ownLimits[v.Name]
 			if c.config.Journal.Backend == config.KafkaJournal && isByteRate(v) {
-				least = minJournalRate
+				needed = minJournalRate
 			}
-			if lowered := loweredOwnLimit(c, change.Entity, &v); lowered.limit() < least {
+			if lowered := loweredOwnLimit(c, change.Entity, &v); lowered.limit() < needed {
 				words := plans.ValueWords(change.Entity, v.Name, lowered.value)
 				found = append(found, c.aboutValue("limits_ballast", change.Entity, v.Name,
 					fmt.Sprintf("%s = %s also limits ballast", v.Name, words),
@@ -53,7 +53,7 @@ func isByteRate(v plans.ValueEdit) bool {
 // loweredOwnLimit returns the limit that applies to ballast after an edit. If the edit does not lower that limit, the
 // result is the zero binding, which means unlimited.
 func loweredOwnLimit(c *cluster, e state.Entity, v *plans.ValueEdit) binding {
-	if e.Kind() != state.Quotas {
+	if isBrokerDefault := e.Kind() != state.Quotas; isBrokerDefault {
 		before, after := binding{value: v.Before}, binding{value: v.After}
 		if after.limit() < before.limit() {
 			return after
@@ -63,8 +63,9 @@ func loweredOwnLimit(c *cluster, e state.Entity, v *plans.ValueEdit) binding {
 	for _, own := range ownClients(c.live) {
 		clients := state.Entity{Block: e.Block, Name: own.String()}
 		before, after := bindingOf(c.live, clients, v.Name), bindingOf(c.snapshot, clients, v.Name)
-		isCause := after.quota == e || before.quota == e
-		if isCause && after.limit() < before.limit() {
+		// The edited quota can start to apply to ballast, or give way to a lower quota.
+		isCausedByEdit := after.quota == e || before.quota == e
+		if isCausedByEdit && after.limit() < before.limit() {
 			return after
 		}
 	}
@@ -72,7 +73,7 @@ func loweredOwnLimit(c *cluster, e state.Entity, v *plans.ValueEdit) binding {
 }
 
 // ownClients returns the quota entities that stand for ballast. Its IP address is unknown, and its principal can be
-// unknown too. For an unknown part, the default quota applies.
+// unknown too. An unknown part is nil, which selects the default quota.
 func ownClients(s *state.Snapshot) []state.QuotaEntity {
 	var users []*string
 	for _, principal := range s.Access.OwnPrincipals() {

@@ -11,7 +11,7 @@ import (
 )
 
 // UnguardedDisks names the disks that could fill during a pause of the given length, while no run watches them. It
-// assumes that all copies in progress end. It also names the receivers of copies whose space is unknown.
+// assumes that all copies in progress finish. It also names each broker that receives a copy, if its space is unknown.
 func UnguardedDisks(d *config.Desired, s *state.Snapshot, length time.Duration) (found []Finding) {
 	forecast := state.NewDiskForecast(s, s, d.DiskOf)
 	var filling []string

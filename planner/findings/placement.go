@@ -55,7 +55,9 @@ type Placement struct {
 	Disks state.DiskForecast
 	// SlowCopies are the partitions whose producers write too fast for the throttle of their copies.
 	SlowCopies []state.TopicPartition
+	// LateRelief has the disks that fill before the plan has freed enough of their space.
 	LateRelief []LateRelief
+	// Unrepaired has the lost replicas that the plan does not rebuild, for lack of disk space.
 	Unrepaired Unrepaired
 }
 
@@ -63,7 +65,7 @@ type Placement struct {
 type PlacedBroker struct {
 	// Eligible is set if the broker can get new replicas.
 	Eligible bool
-	// Weight is the broker's share of the load. An ordinary broker has 1.
+	// Weight is how much load the broker should have, relative to the others. An ordinary broker has 1.
 	Weight int64
 
 	// Capacity is the size of the log dirs that accept replicas, or 0 if it is unknown.
@@ -118,14 +120,15 @@ type PlacedLogDirs struct {
 	Uneven bool
 }
 
-// PlacedTopic lists the partitions of a topic that do not end as its rules ask.
+// PlacedTopic lists the partitions of a topic that still break its rules after the plan.
+// The "leader place" is the brokers, racks or sites that should lead the topic.
 type PlacedTopic struct {
 	Name string
 	// Rules is the topic's block, or the rules for undeclared topics. It is nil if the topic only leaves draining brokers.
 	Rules *config.Topic
-	// WithoutLeaderPlace are the partitions without a replica on the brokers, racks or sites that should lead.
+	// WithoutLeaderPlace are the partitions without a replica in the leader place.
 	WithoutLeaderPlace []state.TopicPartition
-	// LeaderPlaceIsClosed is true if no broker in that place can take a replica of the topic.
+	// LeaderPlaceIsClosed is true if no broker in the leader place can take a replica of the topic.
 	LeaderPlaceIsClosed bool
 	// LosingLeaderPlace are the partitions that lose their last replica in a place that leaders.required demands. That
 	// happens only to a topic outside of the plan's scope.

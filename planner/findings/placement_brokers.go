@@ -11,6 +11,7 @@ import (
 )
 
 // This file names the brokers that a plan cannot empty, or that it leaves with an uneven load.
+// p.Brokers[i] has the planner's notes about a broker, and p.plan.Brokers[i] is the same broker's row in the plan.
 
 // incompleteDrains names the draining and dead brokers that will not be empty, and says how to move the rest.
 func incompleteDrains(p *placedPlan) (found []Finding) {
@@ -21,7 +22,8 @@ func incompleteDrains(p *placedPlan) (found []Finding) {
 		}
 		var widenScope string
 		outside := remaining.OutOfScope
-		if len(outside) > 0 && p.plan.Scope.ByKeys {
+		isMerge := p.plan.Scope.ByKeys
+		if len(outside) > 0 && isMerge {
 			widenScope = fmt.Sprintf("The change is pending until the rules of %s let them move.", phrase.List("%q", outside))
 		} else if len(outside) > 0 {
 			widenScope = fmt.Sprintf("A plan that also covers %s may move more: add -target %s.",
@@ -115,6 +117,7 @@ func stuckPartitions(p *placedPlan) (found []Finding) {
 				summary := fmt.Sprintf(words.summary, row.ID, phrase.Count(len(stuck), "partition"))
 				detail := fmt.Sprintf(words.detail, phrase.List("%s", stuck))
 				f := p.aboutBroker(words.code, row.ID, summary, detail)
+				// If a broker is already declared dead, but this plan does not empty it, the remedy is a plan that does.
 				isRebuildLeftOut := p.config.DeclaredBroker(row.ID).Dead && !row.Drains
 				if isRebuildLeftOut {
 					f.Remedies = []diag.Remedy{rebuild(row.ID)}
@@ -234,7 +237,7 @@ func smallDomains(p *placedPlan) (found []Finding) {
 	var named []state.BrokerID
 	for _, d := range p.Domains {
 		var growing []state.BrokerID
-		var weight, otherWeight, otherReplicas float64
+		var domainWeight, otherWeight, otherReplicas float64
 		for i, b := range p.Brokers {
 			if !b.Eligible {
 				continue
@@ -245,7 +248,7 @@ func smallDomains(p *placedPlan) (found []Finding) {
 				otherReplicas += float64(row.After.Replicas)
 				continue
 			}
-			weight += float64(b.Weight)
+			domainWeight += float64(b.Weight)
 			if row.After.Replicas > row.Before.Replicas && !slices.Contains(named, row.ID) {
 				growing = append(growing, row.ID)
 			}
@@ -253,8 +256,8 @@ func smallDomains(p *placedPlan) (found []Finding) {
 		if len(growing) == 0 || otherReplicas == 0 {
 			continue
 		}
-		// This is the domain's load, RequiredReplicas/weight, divided by the others' load, otherReplicas/otherWeight.
-		ratio := float64(d.RequiredReplicas) * otherWeight / (weight * otherReplicas)
+		// The ratio compares replicas per weight: (RequiredReplicas / domainWeight) / (otherReplicas / otherWeight).
+		ratio := float64(d.RequiredReplicas) * otherWeight / (domainWeight * otherReplicas)
 		if ratio > maxRatio {
 			named = append(named, growing...)
 			summary := fmt.Sprintf("Broker %s will hold %.1f times as many replicas as a broker in other %ss",

@@ -46,7 +46,7 @@ func stuckForeignMoves(p *placedPlan) []Finding {
 			foreign = append(foreign, state.TopicPartition{Topic: m.Topic, Partition: m.Partition})
 		}
 	}
-	found := StuckMoves(p.config, p.live, foreign)
+	found := StuckMoves(p.config, p.live, foreign) // It returns at most one finding.
 	// A plan without a journal cannot tell who has started a move. StarterUnknown is then set for all moves.
 	if len(found) > 0 && p.plan.InFlight[0].StarterUnknown {
 		found[0].Summary = "A dead broker is the target of the move of " + phrase.List("%s", found[0].Partitions)
@@ -90,8 +90,8 @@ func existingThrottles(p *placedPlan) []Finding {
 		if b == nil || slices.Contains(inOurMoves, b.ID) {
 			continue
 		}
-		addIf := func(copies bool, key string) {
-			if copies && b.Config[key].Value != "" {
+		addIf := func(affectsPlan bool, key string) {
+			if affectsPlan && b.Config[key].Value != "" {
 				rate := int64(topicconfig.IntValue(b.Config[key].Value))
 				rates = append(rates, fmt.Sprintf("%s/s on broker %d (%s)", phrase.Bytes(rate), b.ID, key))
 			}
@@ -201,7 +201,10 @@ func receivers(assignments []plans.Assignment) (ids []state.BrokerID) {
 
 // unknownDiskSpace names the brokers that get copies although their free space is unknown.
 func unknownDiskSpace(p *placedPlan) []Finding {
-	unknown := p.brokersWhere(func(b *PlacedBroker, row *plans.Broker) bool { return row.BytesIn > 0 && b.Free < 0 })
+	unknown := p.brokersWhere(func(b *PlacedBroker, row *plans.Broker) bool {
+		isFreeUnknown := b.Free < 0
+		return row.BytesIn > 0 && isFreeUnknown
+	})
 	if len(unknown) == 0 {
 		return nil
 	}
@@ -226,8 +229,9 @@ func fixedLogDirs(p *placedPlan) []Finding {
 // Two log dirs on one file system each report all of its space, as seen on Kafka 4.3.
 func sharedFileSystems(p *placedPlan) (found []Finding) {
 	for i, row := range p.plan.Brokers {
-		growth := p.Brokers[i].LogDirs.PeakGrowth
+		growth := p.Brokers[i].LogDirs.PeakGrowth // It has one entry per log dir, in the order of dirs.
 		for first := range growth {
+			// Treat this log dir and all later ones with the same figures as one file system.
 			dirs := p.live.Broker(row.ID).LogDirs
 			var paths []string
 			var arriving int64

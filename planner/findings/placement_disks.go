@@ -25,6 +25,7 @@ type plannedDisk struct {
 	expected int64
 }
 
+// percent returns how full the disk is after the plan, once the new partitions have reached their expected size.
 func (d plannedDisk) percent() float64 {
 	return 100 * float64(d.Planned+d.expected) / float64(d.Capacity)
 }
@@ -49,8 +50,9 @@ func disksFarApart(p *placedPlan) []Finding {
 		return nil
 	}
 	summary := fmt.Sprintf("Disks will be between %.0f and %.0f %% full", emptiest.percent(), fullest.percent())
-	ignoresDiskSizes := p.CopiesByCount || hasNewPartitions
-	needsWeight := ignoresDiskSizes && emptiest.Capacity > fullest.Capacity
+	// Equal numbers of replicas fill a small disk more than a large one. Broker weights make up for that.
+	placesByCount := p.CopiesByCount || hasNewPartitions
+	needsWeight := placesByCount && emptiest.Capacity > fullest.Capacity
 	f := aboutPlan("bytes_uneven", summary, joinSentences(
 		fmt.Sprintf("Broker %d is the emptiest, and broker %d the fullest.", emptiest.Broker, fullest.Broker),
 		sentenceIf(hasNewPartitions, "That includes the size that the new partitions can reach."),

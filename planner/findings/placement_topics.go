@@ -13,6 +13,7 @@ import (
 // This file names the partitions that do not follow the rules of their topic after a plan.
 
 // misplacedLeaders names the partitions that have no replica in the places that the topic prefers for leaders.
+// A place is a list of brokers, racks or sites.
 func misplacedLeaders(p *placedPlan) (found []Finding) {
 	for _, t := range p.Topics {
 		if list := t.WithoutLeaderPlace; len(list) > 0 {

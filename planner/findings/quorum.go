@@ -37,6 +37,7 @@ func MissingController(unread []state.Unread) (found []Finding, others []state.U
 			"Brokers that have failed since then still count as alive. " +
 			"Start a majority of the controllers or of ZooKeeper, or check their load and their network.",
 	}
+	// Only the controller lists the moves. If it was unreachable, the error of that read goes on to name its address.
 	moves, _ := s.FindUnread(state.PartReassignments, "")
 	if address, isKnown := strings.CutPrefix(moves.Reason, state.ErrNoController.Error()+": "); isKnown {
 		f.Detail += "\nThe last controller: " + phrase.Safe(address) + "."

@@ -17,13 +17,15 @@ import (
 )
 
 // This file compares the effective quotas of clients before and after a plan, and checks them against the traffic.
+// c.live is the cluster before the plan, and c.snapshot is the cluster after it.
 
 // binding is the quota in effect for some clients and one key, such as producer_byte_rate.
 type binding struct {
-	// clients selects the clients, such as those of one user. quota is the entity whose value applies to them, which can
-	// be a default.
-	clients, quota state.Entity
-	key            string
+	// clients selects the clients, such as those of one user.
+	clients state.Entity
+	// quota is the entity whose value applies to these clients. It can be a default.
+	quota state.Entity
+	key   string
 	// value is nil if the clients have no limit.
 	value *string
 }
@@ -120,7 +122,8 @@ func (t clientTraffic) with(topic *state.Topic, key string, shares int) clientTr
 	return t
 }
 
-// quotaInEffect returns plans.ValueEdit.InEffect for a key of a quota, or "" if there is nothing to add to the edit.
+// quotaInEffect describes the limit before and after the edit of a quota, and the traffic if that is known.
+// It returns "" if that would only repeat the edit.
 func quotaInEffect(c *cluster, e state.Entity, v *plans.ValueEdit) string {
 	before, after := bindingOf(c.live, e, v.Name), bindingOf(c.snapshot, e, v.Name)
 	words := before.String() + " -> " + after.String()
@@ -138,7 +141,7 @@ func quotaInEffect(c *cluster, e state.Entity, v *plans.ValueEdit) string {
 // clients to limit.
 func quotaChanges(c *cluster, p *plans.Plan) []plans.ValueChange {
 	return lists.Filter(p.Values, func(change plans.ValueChange) bool {
-		isOfAbsentPrincipal := change.Cause != ""
+		isOfAbsentPrincipal := change.Cause != "" // Other changes come from the quota's own block, and have no Cause.
 		return change.Kind() == state.Quotas && !isOfAbsentPrincipal && c.live.Values[change.Block].IsKnown()
 	})
 }
@@ -204,7 +207,8 @@ func misspeltQuotas(c *cluster) (found []Finding) {
 	if len(quotas) == 0 {
 		return nil
 	}
-	hasACLs, spellings := map[string]bool{}, map[string]string{}
+	// A principal that has ACLs is taken to be spelt correctly. A principal block counts only if its spelling is usual.
+	hasACLs := map[string]bool{}
 	for _, acl := range c.snapshot.ACLs() {
 		hasACLs[acl.Principal] = true
 	}
@@ -213,6 +217,7 @@ func misspeltQuotas(c *cluster) (found []Finding) {
 			hasACLs[name] = true
 		}
 	}
+	spellings := map[string]string{} // It finds these principals by their lower-case name or their CN.
 	for _, principal := range slices.Sorted(maps.Keys(hasACLs)) {
 		spellings[commonName(principal)] = principal
 		spellings[strings.ToLower(principal)] = principal

@@ -20,7 +20,8 @@ const slowRepairSeconds = 60
 func slowRepair(p *placedPlan) []Finding {
 	e := p.plan.Estimate
 	isSurelyQuick := e.WritableSeconds < slowRepairSeconds && e.UnknownSizes == 0
-	if e.Unwritable == 0 || isSurelyQuick {
+	restoresWrites := e.Unwritable > 0
+	if !restoresWrites || isSurelyQuick {
 		return nil
 	}
 	minISRs := map[string]int{}
@@ -40,24 +41,24 @@ func slowRepair(p *placedPlan) []Finding {
 // lowerMinISRAdvice returns sentences that say which min ISR lets topics accept writes at once, and at what price. It
 // returns "" if a lower value helps no topic safely. The map has the min ISR of each topic to consider.
 func lowerMinISRAdvice(d *config.Desired, s *state.Snapshot, minISRs map[string]int) string {
-	values := map[string]int{}
+	advised := map[string]int{}
 	var topics []string
 	for i := range s.Topics {
 		t := &s.Topics[i]
 		value := writableMinISR(s, t, minISRs[t.Name])
 		isJournal := t.Name == d.Journal.Topic // It must not lose records, and a repair can use a local journal.
 		if value > 0 && !isJournal && !mayNeedEligibleLeaders(s, t) {
-			values[t.Name] = value
+			advised[t.Name] = value
 			topics = append(topics, t.Name)
 		}
 	}
 	if len(topics) == 0 {
 		return ""
 	}
-	lowest := slices.Min(lists.Map(topics, func(name string) int { return values[name] }))
+	lowest := slices.Min(lists.Map(topics, func(name string) int { return advised[name] }))
 	var edits []string
-	for _, alike := range lists.GroupBy(topics, func(name string) int { return values[name] }) {
-		edits = append(edits, fmt.Sprintf("to %d for %s", values[alike[0]], fewNames(alike)))
+	for _, alike := range lists.GroupBy(topics, func(name string) int { return advised[name] }) {
+		edits = append(edits, fmt.Sprintf("to %d for %s", advised[alike[0]], fewNames(alike)))
 	}
 	disks := "one disk"
 	if lowest > 1 {

@@ -13,7 +13,8 @@ import (
 	"ballast/state"
 )
 
-// This file names the access that a principal keeps, although a plan seems to remove all of it.
+// This file names the access that a principal keeps, although a plan seems to remove all of it. Here, c.live is
+// the cluster as it was read, and c.snapshot is the state to diagnose, such as the cluster after the plan.
 
 // remainsOfAbsentPrincipals names what a principal keeps despite its absent_principal block: ACLs that ballast
 // cannot declare, and its credentials. The credentials are mentioned only by the plan that removes the principal's
@@ -44,7 +45,7 @@ func remainsOfAbsentPrincipals(c *cluster) (found []Finding) {
 	return found
 }
 
-// countGrants returns how many ALLOW rules and plain values a principal has.
+// countGrants returns how many ALLOW rules and plain values, such as quotas, a principal has.
 func countGrants(s *state.Snapshot, principal string) int {
 	n := len(lists.Filter(s.ACLs(), func(acl state.ACL) bool { return acl.Principal == principal && !acl.Deny }))
 	for _, kind := range state.ValueKinds {
@@ -64,13 +65,15 @@ func countGrants(s *state.Snapshot, principal string) int {
 func accessElsewhere(c *cluster) (found []Finding) {
 	revokedFrom := map[config.Grantee]bool{} // A grantee is a pair of a principal and a team.
 	losesAccess, gainsAccess := map[string]bool{}, map[string]bool{}
-	for _, acl := range state.ACLsWithout(c.live.ACLs(), c.snapshot.ACLs()) {
+	removed := state.ACLsWithout(c.live.ACLs(), c.snapshot.ACLs())
+	for _, acl := range removed {
 		if !acl.Deny && c.config.AbsentPrincipal(acl.Principal) == nil {
 			revokedFrom[c.config.GranteeOf(acl)] = true
 			losesAccess[acl.Principal] = true
 		}
 	}
-	for _, acl := range state.ACLsWithout(c.snapshot.ACLs(), c.live.ACLs()) {
+	added := state.ACLsWithout(c.snapshot.ACLs(), c.live.ACLs())
+	for _, acl := range added {
 		if !acl.Deny {
 			gainsAccess[acl.Principal] = true
 		}
@@ -86,8 +89,11 @@ func accessElsewhere(c *cluster) (found []Finding) {
 	}
 	for _, g := range slices.SortedFunc(maps.Keys(revokedFrom), config.Grantee.Compare) {
 		keepsOnlyElsewhere := len(kept[g.Principal]) > 0 && !keepsAccessInTeam[g]
-		if !keepsOnlyElsewhere || slices.Contains(c.snapshot.Access.VitalPrincipals(), g.Principal) {
+		if !keepsOnlyElsewhere {
 			continue
+		}
+		if slices.Contains(c.snapshot.Access.VitalPrincipals(), g.Principal) {
+			continue // The brokers or ballast may run as this principal, so never suggest retiring it.
 		}
 		f := Finding{Code: "principal_keeps_access", Address: plans.AccessAddress(g), subject: g.Address()}
 		f.Summary = fmt.Sprintf("Principal %q keeps %s", g.Principal, phrase.List("%s", kept[g.Principal]))

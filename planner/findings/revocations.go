@@ -20,9 +20,10 @@ func revokedInUse(c *cluster, changes []plans.AccessChange) (found []Finding) {
 	if !takesAccess(grants, revocations) {
 		return nil
 	}
+	// c.live is the cluster as it was read, and c.snapshot is the cluster after the plan.
 	before, after := state.NewAuthorizer(c.live.ACLs()), state.NewAuthorizer(c.snapshot.ACLs())
 	keepsTransactions := lists.Set(transactionalPrincipals(c.snapshot.ACLs()))
-	lostTransactions := lists.Filter(transactionalPrincipals(revocations), func(principal string) bool {
+	losingTransactions := lists.Filter(transactionalPrincipals(revocations), func(principal string) bool {
 		return !keepsTransactions[principal] && !keepsTransactions[state.AnyUser]
 	})
 	for i := range c.live.Topics {
@@ -40,6 +41,7 @@ func revokedInUse(c *cluster, changes []plans.AccessChange) (found []Finding) {
 				topic:   t.Name,
 				edit:    "access",
 			}
+			// These sentences are used if the finding is joined to another one about the same edit.
 			f.addition = append([]string{f.Summary + "."}, detail...)
 			if change := causeOf(c, changes, principal, topic); change != nil {
 				f.Address, f.Source = plans.AccessAddress(change.Grantee), change.Source
@@ -66,7 +68,7 @@ func revokedInUse(c *cluster, changes []plans.AccessChange) (found []Finding) {
 					"Its traffic was not measured, so it can have producers.")
 			}
 		}
-		for _, principal := range lostTransactions {
+		for _, principal := range losingTransactions {
 			if u.mayBeWritten(t) && slices.Contains(after.On(topic).NamedPrincipals(state.OpWrite), principal) {
 				add(principal, fmt.Sprintf("can no longer write topic %q in transactions", t.Name),
 					"It loses its last transactional id, which transactional producers need.", u.describeProducers())
@@ -116,8 +118,10 @@ func lockedOutPrincipal(before, after *state.Authorizer, op state.Operation, res
 		return ""
 	}
 	likeliest := slices.MaxFunc(candidates, func(a, b string) int { return fit[a] - fit[b] })
-	isAlternative := func(principal string) bool { return fit[principal] == fit[likeliest] && hasAll(after, principal) }
-	if slices.ContainsFunc(candidates, isAlternative) {
+	fitsBestAndKeepsRight := func(principal string) bool {
+		return fit[principal] == fit[likeliest] && hasAll(after, principal)
+	}
+	if slices.ContainsFunc(candidates, fitsBestAndKeepsRight) { // That can be the likeliest principal itself.
 		return ""
 	}
 	return likeliest

@@ -26,8 +26,8 @@ func Warnings(found []Finding, ignored config.IgnoredWarnings) []diag.Diagnostic
 	}
 	var groups [][]Finding
 	byEdit := map[edit]int{}
-	// Only the risks of failures have newlyAffected, so this order puts them last. A risk that rises for only one topic
-	// can then join the warning about that topic's redundancy.
+	// A risk is a finding about what a failure would do, such as that of a rack. Only risks have newlyAffected topics.
+	// A risk with just one such topic joins the warning about that topic's redundancy, so risks must come last.
 	risksLast := func(a, b Finding) int { return cmp.Compare(len(a.newlyAffected), len(b.newlyAffected)) }
 	found = slices.SortedStableFunc(slices.Values(found), risksLast)
 	for _, f := range found {
@@ -36,7 +36,8 @@ func Warnings(found []Finding, ignored config.IgnoredWarnings) []diag.Diagnostic
 			key = edit{address: plans.TopicAddress(f.newlyAffected[0]), topic: f.newlyAffected[0], name: redundancy}
 			f.addition = []string{f.Summary + "."}
 		}
-		if key.name != "" && !ignored.Has(f.Code, f.Topic()) {
+		isCausedByEdit := key.name != ""
+		if isCausedByEdit && !ignored.Has(f.Code, f.Topic()) {
 			if i, exists := byEdit[key]; exists {
 				groups[i] = append(groups[i], f)
 				continue

@@ -32,7 +32,8 @@ func brokersWithoutSite(c *cluster) (found []Finding) {
 		if sites.Of(rack) != "" {
 			continue
 		}
-		isDownButInUse := !b.Alive && rack != "" && slices.ContainsFunc(c.snapshot.Topics, hasReplicas)
+		isRackKnown := rack != "" // A broker that is down may have a rack that the cluster does not show.
+		isDownButInUse := !b.Alive && isRackKnown && slices.ContainsFunc(c.snapshot.Topics, hasReplicas)
 		if b.Alive || isDownButInUse {
 			byRack[rack] = append(byRack[rack], b.ID)
 		}

@@ -47,22 +47,22 @@ func adviseSpread(d *config.Desired, found []Finding) {
 // topicsToSpread returns the undeclared topics at risk whose replicas an even spread would move.
 func (r *failureRisk) topicsToSpread() []string {
 	if r.noun == "broker" {
-		return nil
+		return nil // A spread helps against the failure of a rack or a site, but not of a single broker.
 	}
-	sizes := r.usableBrokersByDomain()
+	usableBrokers := r.usableBrokersByDomain()
 	uneven := lists.Filter(r.exposed[r.effect], func(e exposure) bool {
-		return r.canSpread(r.cluster.snapshot.Partition(e.TopicPartition), sizes)
+		return r.canSpread(r.cluster.snapshot.Partition(e.TopicPartition), usableBrokers)
 	})
 	return lists.Filter(exposedTopics(uneven), func(name string) bool { return lacksRackRule(r.cluster.config, name) })
 }
 
 // canSpread reports whether a healthy partition has at least two more replicas in one domain than in another domain
-// that has a spare broker. The list has the number of usable brokers in each domain.
-func (r *failureRisk) canSpread(p *state.Partition, sizes []int) bool {
+// that has a spare broker. A domain is a rack or a site. usableBrokers has a count for each domain.
+func (r *failureRisk) canSpread(p *state.Partition, usableBrokers []int) bool {
 	if p.InFlight() || len(p.OutOfSync()) > 0 {
 		return false
 	}
-	counts := make([]int, len(sizes))
+	counts := make([]int, len(usableBrokers))
 	for _, id := range p.Replicas {
 		if domain, exists := r.domainOf(id); exists {
 			counts[domain]++
@@ -70,7 +70,7 @@ func (r *failureRisk) canSpread(p *state.Partition, sizes []int) bool {
 	}
 	most := slices.Max(counts)
 	for domain, count := range counts {
-		hasSpareBroker := count < sizes[domain]
+		hasSpareBroker := count < usableBrokers[domain]
 		if hasSpareBroker && most-count >= 2 {
 			return true
 		}

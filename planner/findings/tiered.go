@@ -32,7 +32,8 @@ func remoteWords(t *state.Topic) string {
 	return " on the brokers, and " + amount + " in tiered storage"
 }
 
-// copiesWithoutLocalRecord names the moves that would never end; see state.Topic.CannotStartCopy.
+// copiesWithoutLocalRecord warns of moves that would never end. A new replica that skips tiered data waits for a local
+// record, and these partitions have none. See state.Topic.CannotStartCopy.
 func copiesWithoutLocalRecord(t *topicChange) {
 	if t.before == nil || !t.before.Tiered() {
 		return
@@ -57,7 +58,8 @@ func copiesWithoutLocalRecord(t *topicChange) {
 }
 
 // conflictingConfigs names the topics whose own configs conflict with a default that they inherit. Kafka accepts
-// such a default, but then refuses all changes of these topics' configs.
+// such a default, but then refuses all changes of these topics' configs. A conflict that a topic's block causes does
+// not get here, because the planner has already refused that block.
 func conflictingConfigs(c *cluster) (found []Finding) {
 	for i := range c.snapshot.Topics {
 		t := &c.snapshot.Topics[i]
@@ -65,7 +67,6 @@ func conflictingConfigs(c *cluster) (found []Finding) {
 			v, isShown := t.Config[key]
 			return v.Value, isShown
 		}
-		// If a topic's block causes the conflict, the planner has already refused it.
 		const wasTiered = false // Nothing changes here, so the rules for turning tiered storage off do not apply.
 		if conflicts := state.ConfigConflicts(shown, wasTiered); len(conflicts) > 0 {
 			first := conflicts[0]

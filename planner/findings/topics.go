@@ -26,7 +26,7 @@ func weakTopics(c *cluster) (found []Finding) {
 		}
 		factor := t.ReplicationFactor()
 		var weak []*Finding
-		if !c.snapshot.NotOffered.Replicas {
+		if showsReplicas := !c.snapshot.NotOffered.Replicas; showsReplicas {
 			weak = append(weak, fewReplicas(c, t, factor), noSpareReplica(c, t, factor))
 		}
 		weak = append(weak, uncleanElection(c, t))

@@ -47,19 +47,19 @@ func unevenLeaders(c *cluster, brokers []state.Broker) []string {
 	counts := c.countReplicas()
 	weight := func(b state.Broker) float64 { return float64(max(1, c.config.DeclaredBroker(b.ID).Weight)) }
 	leaders := func(b state.Broker) float64 { return float64(counts.Get(b.ID).leaders) }
-	var all, weights float64
+	var totalLeaders, totalWeight float64
 	for _, b := range brokers {
-		all += leaders(b)
-		weights += weight(b)
+		totalLeaders += leaders(b)
+		totalWeight += weight(b)
 	}
 	load := func(b state.Broker) float64 { return leaders(b) / weight(b) }
 	busiest := slices.MaxFunc(brokers, func(a, b state.Broker) int { return cmp.Compare(load(a), load(b)) })
-	share := all * weight(busiest) / weights
+	share := totalLeaders * weight(busiest) / totalWeight
 	isFarAboveShare := leaders(busiest) >= minFactor*share && leaders(busiest) >= share+minExcess
 	if !isFarAboveShare {
 		return nil
 	}
-	return []string{fmt.Sprintf("broker %d leads %.0f of %.0f partitions", busiest.ID, leaders(busiest), all)}
+	return []string{fmt.Sprintf("broker %d leads %.0f of %.0f partitions", busiest.ID, leaders(busiest), totalLeaders)}
 }
 
 // hasLeaderPreference reports whether any declared topic says where its leaders should be.
@@ -69,7 +69,7 @@ func (c *cluster) hasLeaderPreference() bool {
 
 // unevenDisks gives the range of the brokers' disk use, if it is wide.
 func unevenDisks(brokers []state.Broker) []string {
-	const maxGap = 30 // This is in percentage points.
+	const wideGap = 30 // This is in percentage points.
 	var percents []float64
 	for _, b := range brokers {
 		var used, total float64
@@ -83,7 +83,7 @@ func unevenDisks(brokers []state.Broker) []string {
 			percents = append(percents, 100*used/total)
 		}
 	}
-	if len(percents) == 0 || slices.Max(percents)-slices.Min(percents) < maxGap {
+	if len(percents) == 0 || slices.Max(percents)-slices.Min(percents) < wideGap {
 		return nil
 	}
 	return []string{fmt.Sprintf("disks are %.0f to %.0f %% full", slices.Min(percents), slices.Max(percents))}

@@ -39,12 +39,13 @@ func UnreadForPlan(d *config.Desired, s *state.Snapshot, p *plans.Plan) []Findin
 		case state.PartJournal:
 			return false // Package workflow warns of an unreadable journal.
 		case state.PartACLs:
-			// A principal's block has its own error. Many hosted clusters show their ACLs to nobody.
-			hasError := slices.ContainsFunc(d.Principals, func(b config.Principal) bool {
+			// If the plan covers a principal block, that block already reports the unread ACLs as an error.
+			coversPrincipal := slices.ContainsFunc(d.Principals, func(b config.Principal) bool {
 				return p.Scope.Has(plans.AccessAddress(config.Grantee{Principal: b.Name}))
 			})
+			// Many hosted clusters show their ACLs to nobody.
 			isHiddenByHost := d.Cluster.Hosted && u.Cause.IsDenial()
-			return needsAny(diag.ACLs) && !hasError && !isHiddenByHost
+			return needsAny(diag.ACLs) && !coversPrincipal && !isHiddenByHost
 		case state.PartGroups:
 			return needsAny(diag.Groups) || len(p.Access) > 0
 		case state.PartGroupOffsets, state.PartGroupMembers:
@@ -52,7 +53,8 @@ func UnreadForPlan(d *config.Desired, s *state.Snapshot, p *plans.Plan) []Findin
 		case state.PartOffsets:
 			return needsAny(diag.Groups | diag.Traffic)
 		default:
-			return u.What.ValueKind() == nil // The blocks of plain values have their own errors.
+			isPlainValue := u.What.ValueKind() != nil
+			return !isPlainValue // The blocks of plain values, such as quotas, have their own errors.
 		}
 	})
 	// A cluster that refuses to list its moves is probably a hosted one.
@@ -73,7 +75,7 @@ func unreadParts(list []state.Unread) []Finding {
 	}
 	groups := lists.GroupBy(list, func(u state.Unread) group {
 		// A broker that does not answer makes several parts unreadable, and they share one warning.
-		if u.Address != "" {
+		if isUnanswered := u.Address != ""; isUnanswered {
 			return group{cause: u.Cause}
 		}
 		return group{cause: u.Cause, what: u.What, reason: u.Reason}

@@ -21,7 +21,7 @@ type LateRelief struct {
 
 // Unrepaired describes the lost replicas that a plan does not rebuild, for lack of disk space.
 type Unrepaired struct {
-	// Unwritable are those of the Partitions that refuse writes with acks=all.
+	// Partitions lists all partitions that stay unrepaired. Unwritable lists those that refuse writes with acks=all.
 	Partitions, Unwritable []state.TopicPartition
 	// Bytes is the size of the missing replicas.
 	Bytes int64

@@ -12,8 +12,8 @@ import (
 	"ballast/state"
 )
 
-// Users is what a snapshot shows of a topic's clients. It lacks consumers that neither join a group nor commit
-// offsets. So no text may conclude from it that a topic is unused.
+// Users is what a snapshot shows of a topic's clients. A snapshot misses consumers that neither join a group nor
+// commit offsets. So a message must never claim that a topic without Users is unused.
 type Users struct {
 	// Writes and Reads are the sums over all partitions. A sum is unknown if the rate of one partition is unknown.
 	Writes, Reads state.Rate
@@ -54,8 +54,8 @@ func UsersOf(t *state.Topic) Users {
 			groupsKnown = false
 			continue
 		}
-		for group, at := range p.Offsets.Committed {
-			lags[group] += t.Lag(p, at)
+		for group, offset := range p.Offsets.Committed {
+			lags[group] += t.Lag(p, offset)
 		}
 	}
 	if groupsKnown {

@@ -33,6 +33,7 @@ func ineffectiveQuotas(c *cluster) (found []Finding) {
 		}
 	}
 	for _, e := range slices.SortedFunc(maps.Keys(quotas), state.Entity.Compare) {
+		// Principal adds "User:" to the name, so a name that already begins with it has the prefix twice.
 		if meant, hasTypeTwice := strings.CutPrefix(e.Principal(), "User:User:"); hasTypeTwice && len(quotas[e]) > 0 {
 			found = append(found, c.aboutValue("principal_misspelt", e, "", fmt.Sprintf("The %s limits no client", e.Words()),
 				fmt.Sprintf("Its user's name begins with \"User:\". Did you mean %q?", "User:"+meant)))
@@ -47,8 +48,9 @@ func ineffectiveQuotas(c *cluster) (found []Finding) {
 				fmt.Sprintf("Kafka takes the first quota that matches a client, and %s comes first. "+
 					"Remove one of the two, or give this one both a principal and a client_id.", overriding[i].Words()))
 			// If only the quota that comes first is declared, point to its block.
-			if hider := c.config.ValueBlock(overriding[i]); hider != nil && c.config.ValueBlock(e) == nil {
-				f.Address, f.Source = plans.EntityAddress(hider.Entity), hider.At(key)
+			overridingBlock := c.config.ValueBlock(overriding[i])
+			if overridingBlock != nil && c.config.ValueBlock(e) == nil {
+				f.Address, f.Source = plans.EntityAddress(overridingBlock.Entity), overridingBlock.At(key)
 			}
 			found = append(found, f)
 		}

@@ -32,6 +32,7 @@ func Balance(brokers []*Broker, tolerance float64, budget int64) {
 			uneven = append(uneven, newBalancer(b))
 		}
 	}
+	// The budget goes first to bringing all brokers within the tolerance. Only the rest is spent on the margin.
 	for _, goal := range []float64{tolerance, tolerance * targetTolerance} {
 		for improved := true; improved; {
 			improved = false
@@ -52,10 +53,10 @@ func (b *Broker) IsEven(tolerance float64) bool {
 	return !slices.ContainsFunc(s.dirs, func(d *Dir) bool { return s.isOutside(d, tolerance) })
 }
 
-// shares has the log dirs of a broker that take part in balancing. The field mean is the used fraction of
-// their total capacity. Each of them should be that full.
+// shares has the log dirs of a broker that take part in balancing.
 type shares struct {
 	dirs []*Dir
+	// mean is the used fraction of their total capacity. A log dir has exactly its share if it is that full.
 	mean float64
 }
 
@@ -104,6 +105,7 @@ func newBalancer(b *Broker) *balancer {
 // be outside of the tolerance. It returns the bytes that count against the budget, and whether it found
 // such a move.
 func (b *balancer) improve(tolerance float64, budget int64) (copied int64, moved bool) {
+	// Try the fullest source and the emptiest target first.
 	slices.SortStableFunc(b.dirs, func(x, y *Dir) int { return cmp.Compare(y.utilization(), x.utilization()) })
 	for i, from := range b.dirs {
 		for _, to := range slices.Backward(b.dirs[i+1:]) {
@@ -132,15 +134,15 @@ func (b *balancer) pick(from, to *Dir, budget int64) (index int, found bool) {
 	// swap their utilization.
 	const overshoot = 1.8
 	space := min(state.LargestCopy(to.FreeAtEnd(), b.Headroom), b.aboveMinFree(to))
-	most := min(int64(overshoot*equalizing), space, budget)
+	maxSize := min(int64(overshoot*equalizing), space, budget)
 	surplus := (from.utilization() - b.mean) * float64(from.Total)
 	deficit := (b.mean - to.utilization()) * float64(to.Total)
-	ideal := min(int64(min(surplus, deficit)), most)
+	idealSize := min(int64(min(surplus, deficit)), maxSize)
 
 	firstWorthMoving := countUpTo(replicas, int64(minMoveSize*float64(from.Total)))
-	lastWithinIdeal := countUpTo(replicas, ideal) - 1
+	lastWithinIdeal := countUpTo(replicas, idealSize) - 1
 	index = max(lastWithinIdeal, firstWorthMoving)
-	return index, index < len(replicas) && replicas[index].Size <= most
+	return index, index < len(replicas) && replicas[index].Size <= maxSize
 }
 
 // move moves the replica movable[from][index], and returns how many more bytes the broker now
@@ -151,7 +153,7 @@ func (b *balancer) move(from *Dir, index int, to *Dir) (cost int64) {
 	b.movable[from] = slices.Delete(b.movable[from], index, index+1)
 	b.movable[to] = slices.Insert(b.movable[to], countUpTo(b.movable[to], r.Size), r)
 	r.put(to)
-	switch r.From {
+	switch original := r.From; original {
 	case from: // The replica leaves its original log dir.
 		return r.Size
 	case to: // The replica returns.

@@ -22,6 +22,9 @@ type Broker struct {
 }
 
 // Dir is a log dir. Its sizes are bytes.
+//
+// Three methods return its free space. FreeAtStart is before the plan's moves, and FreeAfterPlan is after them.
+// FreeAtEnd is like FreeAfterPlan, but still counts the replicas that move to the broker's other log dirs as present.
 type Dir struct {
 	Path string
 	// Total is the capacity, or 0 if it is unknown. Every replica is then assumed to fit.
@@ -85,6 +88,7 @@ func (r *Replica) put(d *Dir) {
 	r.charge(r.Size)
 }
 
+// charge takes space for the replica in the log dir r.To. Negative bytes give the space back.
 func (r *Replica) charge(bytes int64) {
 	r.To.Used += bytes
 	if r.To != r.From {
@@ -145,7 +149,8 @@ func (b *Broker) choose(size int64) *Dir {
 		return -free
 	}
 	keepsMinFree := func(d *Dir) bool { return d.Total == 0 || size <= b.aboveMinFree(d) }
-	for _, dirs := range [][]*Dir{lists.Filter(now, keepsMinFree), now, lists.Filter(later, keepsMinFree), later} {
+	byPreference := [][]*Dir{lists.Filter(now, keepsMinFree), now, lists.Filter(later, keepsMinFree), later}
+	for _, dirs := range byPreference {
 		if len(dirs) > 0 {
 			return slices.MinFunc(dirs, func(x, y *Dir) int { return cmp.Compare(score(x), score(y)) })
 		}

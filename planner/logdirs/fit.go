@@ -9,7 +9,7 @@ func Fits(size, free int64, headroom float64) bool {
 }
 
 // Pack subtracts a copy from the fullest log dir in which it fits, and returns the index of that log dir, or -1.
-// The list has the free bytes of each log dir. Pack the largest copy first (best-fit decreasing).
+// The list has the free bytes of each log dir. Callers should start with the largest copy (best-fit decreasing).
 func Pack(size int64, free []int64, headroom float64) int {
 	best := -1
 	for i, bytes := range free {

@@ -31,7 +31,7 @@ func NewLedger(moves []*Move, headroom float64) *Ledger {
 	}
 	for i, m := range moves {
 		if m == nil || m.Turn == 0 {
-			continue
+			continue // A move has no turn if it copies nothing, or if it never fits.
 		}
 		l.lacking[i] = len(m.Copies)
 		for _, c := range m.Copies {
@@ -72,7 +72,8 @@ func (l *Ledger) End(move int) (ready []int) {
 func (l *Ledger) grant(d *Dir) (ready []int) {
 	for _, i := range l.queues[d] {
 		size := l.moves[i].Size
-		if d.Total > 0 && !Fits(size, d.FreeAtStart()-l.taken[d], l.headroom) {
+		isCapacityKnown := d.Total > 0
+		if isCapacityKnown && !Fits(size, d.FreeAtStart()-l.taken[d], l.headroom) {
 			break
 		}
 		l.taken[d] += state.DiskNeeded(size, l.headroom)

@@ -50,9 +50,12 @@ func (b *Broker) IsTight() bool {
 		if r.From != nil {
 			return false // The broker has it already.
 		}
+		// Right now, no copy has arrived yet, and no replica has left.
 		// Unlike FreeAtStart, this does not count on the moves in flight to free any space.
-		freeNow := r.To.FreeAtEnd() + r.To.received - r.To.Leaving
-		return !b.fits(r.To.received, r.To, freeNow)
+		dir := r.To
+		allCopies := dir.received
+		freeNow := dir.FreeAtEnd() + allCopies - dir.Leaving
+		return !b.fits(allCopies, dir, freeNow)
 	})
 }
 
@@ -131,15 +134,16 @@ func search(moves []*Move, preferred func(*Replica) *Dir, fallback dirFallback) 
 	return first, false
 }
 
-// packTightly returns a function that gives each copy's log dir. On the brokers that are keys of the map, Pack
+// packTightly returns a function that gives each copy's log dir. On each broker for which a move had to wait, Pack
 // chooses the log dirs, as package placement assumes. Packing fits more copies than Place does, but leaves the log
 // dirs less even.
-func packTightly(brokers map[*Broker][]*Move) func(*Replica) *Dir {
+func packTightly(waiting map[*Broker][]*Move) func(*Replica) *Dir {
 	packed := map[*Replica]*Dir{}
-	for b := range brokers {
+	for b := range waiting {
 		dirs := b.OpenDirs()
 		free := lists.Map(dirs, func(d *Dir) int64 { return d.FreeAtEnd() + d.received })
-		for _, r := range lists.Filter(b.Replicas, func(r *Replica) bool { return r.From == nil }) {
+		arriving := lists.Filter(b.Replicas, func(r *Replica) bool { return r.From == nil })
+		for _, r := range arriving {
 			if i := Pack(r.Size, free, b.Headroom); i >= 0 {
 				packed[r] = dirs[i]
 			}
@@ -158,7 +162,8 @@ type trial struct {
 	started []*Move
 	chosen  map[*Replica]*Dir
 	growth  map[*Dir]int64
-	// waiting has the moves that lack space on each broker. A broker keeps its entry after the moves have started.
+	// waiting has the moves that lack space on each broker. Once they have all started, the broker stays in the map
+	// with an empty list, so that packTightly still finds it.
 	waiting map[*Broker][]*Move
 }
 

@@ -8,7 +8,7 @@ import (
 // own result.
 const maxPasses = 5
 
-// balance is the second stage: it brings the load of each broker close to its share. It returns a
+// balance brings the load of each broker close to its share. It is the second stage, after followRules. It returns a
 // report, and the final replica lists as orderFollowers returns them.
 //
 // After a plan is applied, the next plan should be empty. But the search is a heuristic, so a
@@ -108,7 +108,8 @@ func (m *model) afterPlan() *model {
 	next := newModel(&in)
 	for b, d := range m.disks {
 		if d.Disk != nil {
-			freedByPlan := d.freeAtEnd - (d.Free + d.Released)
+			freeWithoutPlan := d.Free + d.Released
+			freedByPlan := d.freeAtEnd - freeWithoutPlan
 			next.disks[b].freeAtEnd += freedByPlan
 			next.disks[b].arriving = d.arriving
 		}
@@ -141,7 +142,7 @@ func (m *model) adopt(next *model) {
 		}
 		m.assignAll(p, later.brokers)
 		p.leader = later.leader
-		if later.promotes && !later.balanced {
+		if onlyPromotes := later.promotes && !later.balanced; onlyPromotes {
 			p.promotes = true
 			continue
 		}

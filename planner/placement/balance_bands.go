@@ -117,19 +117,22 @@ const (
 // the rules keep the broker far from its share. The center then moves just far enough for the band
 // to include the reachable load.
 func (b *balancer) center(c *constraint, m Measure) float64 {
-	// The center can be this far from the reachable load.
-	maxOffset := (narrowWidths[m] - reachMargin) * b.Balance.Tolerance * max(c.share, c.reachable)
+	// A narrow band must extend reachMargin beyond the reachable load. The rest of its width is how far the center
+	// can be from that load.
+	spareWidth := narrowWidths[m] - reachMargin
+	maxOffset := spareWidth * b.Balance.Tolerance * max(c.share, c.reachable)
 	return clamp(c.share, c.reachable-maxOffset, c.reachable+maxOffset)
 }
 
-// bandAround returns a range around a constraint's center. The argument part is its width on each side, as
-// a fraction of the tolerance. That width is at least minWidth, which is in the unit of the measure.
-func (b *balancer) bandAround(c *constraint, m Measure, part, minWidth float64) band {
-	if c.fraction == 0 {
+// bandAround returns a range around a constraint's center. On each side, the range extends by the given
+// fraction of the tolerance, but at least by minWidth, which is in the unit of the measure.
+func (b *balancer) bandAround(c *constraint, m Measure, ofTolerance, minWidth float64) band {
+	hasShare := c.fraction != 0
+	if !hasShare {
 		return anyLoad
 	}
 	center := b.center(c, m)
-	width := max(part*b.Balance.Tolerance*max(c.share, center), minWidth)
+	width := max(ofTolerance*b.Balance.Tolerance*max(c.share, center), minWidth)
 	if m.isCount() {
 		return band{low: math.Ceil(center - width), high: math.Floor(center + width)}
 	}
@@ -144,7 +147,8 @@ func (b *balancer) setLimits() {
 			c := &b.constraints[broker][m]
 			negligible := b.negligible(int16(broker), m)
 			c.perShare = 1 / max(c.share, negligible, 1)
-			c.limit = b.bandAround(c, m, 1+roundingError, negligible)
+			const wholeTolerance = 1 + roundingError
+			c.limit = b.bandAround(c, m, wholeTolerance, negligible)
 			if c.limit.distanceOutside(c.load) > 0 {
 				b.triggered[m] = true
 			}

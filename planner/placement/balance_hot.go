@@ -6,6 +6,9 @@ import "slices"
 // brokers (see capHeavyPartitions). That is not always worthwhile. If the partition has 50 times a broker's share,
 // the search would copy whole disks to cut those brokers' traffic by only 2 %. In such a case, this file lets the
 // brokers keep their other traffic.
+//
+// A broker's share is the load that it should have. Its limit is the range around the share that the tolerance allows.
+// Its band is the range that the search tries to reach.
 
 // searchAroundHotPartitions searches from the present placement, and returns a checkpoint of that start. If the brokers
 // of hot partitions gain too little, it widens their bands and searches again.
@@ -16,9 +19,9 @@ func (b *balancer) searchAroundHotPartitions() (start checkpoint) {
 
 	// Elections can lower a broker's outgoing traffic, but lowering incoming traffic needs copies. If the search
 	// copies 20 % of the cluster's data, the incoming traffic must fall by at least 20 %.
-	copied := float64(b.spent) / max(1, b.totalLoad()[DiskUse])
+	copiedFraction := float64(b.spent) / max(1, b.totalLoad()[DiskUse])
 	minOutGain := b.Balance.Tolerance / 2
-	minInGain := max(minOutGain, copied)
+	minInGain := max(minOutGain, copiedFraction)
 	inGoal := inBefore * (1 - minInGain)
 	outGoal := outBefore * (1 - minOutGain)
 	var missedGoals []Measure
@@ -39,11 +42,12 @@ func (b *balancer) searchAroundHotPartitions() (start checkpoint) {
 	b.setLimits()
 	b.setBands(narrowWidths)
 	widenedStart := b.save()
-	if slices.Contains(b.triggered[:], true) {
+	otherMeasureNeedsSearch := slices.Contains(b.triggered[:], true)
+	if otherMeasureNeedsSearch {
 		b.search(widenedStart)
 	}
-	// Also compare with the original limits. The widened limits depend on the starting placement, so successive plans
-	// could otherwise alternate between two placements.
+	// Keep the result only if it is closer to the original limits. The widened limits depend on the starting
+	// placement, so successive plans could otherwise alternate between two placements.
 	if !b.isCloserToLimits(start) {
 		b.restore(widenedStart)
 	}

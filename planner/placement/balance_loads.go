@@ -9,6 +9,10 @@ import (
 
 // This file computes the load of each broker, and the share that the broker should have. It also
 // computes the reachable load, which is as close to that share as the rules of the topics allow.
+//
+// A constraint holds these numbers for one broker and one measure. Its share is in the unit of the measure, such as
+// 100 GB. Its fraction is the same share relative to the total load, such as 0.25. Its band is the range of load that
+// the search aims for, such as 93 to 107 GB.
 
 const measureCount = 5
 
@@ -121,8 +125,8 @@ func (b *balancer) capHeavyPartitions() {
 	const maxRepeats = 30
 	// A cap has converged once a repetition keeps this fraction of its value.
 	const converged = 0.999
-	// A capped partition exceeds the share by this fraction of the tolerance, which is a little less
-	// than narrowWidths.
+	// A capped partition exceeds the share by this fraction of the tolerance. That is just inside the
+	// narrowest band: see narrowWidths.
 	const filled = 0.6
 	for m := range b.loadCap {
 		b.loadCap[m] = math.Inf(1)
@@ -277,10 +281,10 @@ func (b *balancer) waterFillTree(pool loadPool, m Measure, brokers []waterFillBr
 		}
 		return waterFillNode{least: load * float64(bound.Min), most: load * float64(bound.Max), perBroker: load}
 	}
-	nodes := lists.Map(pool.sample.bounds, nodeFor)
+	nodes := lists.Map(pool.sample.bounds, nodeFor) // The racks come first, and then the sites.
 	for _, broker := range t.Eligible {
-		ranksWorse := m.isOfLeader() && b.leaderRank(t, broker) > b.leaderRank(t, pool.sample.leader)
-		if brokers[broker].share > 0 && !ranksWorse {
+		isLessPreferredLeader := m.isOfLeader() && b.leaderRank(t, broker) > b.leaderRank(t, pool.sample.leader)
+		if brokers[broker].share > 0 && !isLessPreferredLeader {
 			nodes[b.rackOf[broker]].addBroker(&brokers[broker])
 		}
 	}

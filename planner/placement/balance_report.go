@@ -59,9 +59,9 @@ const (
 	NoUsefulStep Obstacle = "no_useful_move"
 )
 
-// report compares the loads before and after the plan in m. The balancer can belong to a later pass
-// (see balance), but must have the same placement as m. overBudget says whether a larger MaxCopy
-// would achieve more.
+// report compares the loads before and after the plan in m. Balancing runs in several passes (see balance), so b can
+// have a later model than m. Both models must have the same placement. overBudget says whether a larger MaxCopy would
+// achieve more.
 func (b *balancer) report(m *model, overBudget bool) *BalanceReport {
 	before := make([]loads, len(m.Brokers))
 	after := make([]loads, len(m.Brokers))
@@ -123,9 +123,12 @@ func (d Deviation) isWorseThan(other Deviation) bool {
 }
 
 // obstacle returns the main reason why a broker stays beyond the tolerance.
+//
+// A broker's share is its fair part of the load. Its limit is the range of loads that the tolerance allows around a
+// center. That center is the share, unless the rules keep the broker far from its share.
 func (b *balancer) obstacle(m Measure, broker int16, overBudget bool) Obstacle {
 	c := &b.constraints[broker][m]
-	couldBeCloser := c.limit.distanceOutside(c.load) > 0
+	isOutsideLimit := c.limit.distanceOutside(c.load) > 0
 	shiftedByRules := b.center(c, m) != c.share
 	hasTooMuchImmovable := func(other int16) bool {
 		o := &b.constraints[other][m]
@@ -136,10 +139,11 @@ func (b *balancer) obstacle(m Measure, broker int16, overBudget bool) Obstacle {
 	}
 	isSite := func(domain int16) bool { return domain > b.domains.NoRack() }
 	lacksBudget := overBudget || b.Balance.MaxCopy == 0
-	switch {
-	case couldBeCloser && lacksBudget:
+	hasHeavyPartition := b.isCapped(m)
+	switch { // If several reasons apply, the first one is reported.
+	case isOutsideLimit && lacksBudget:
 		return CopyLimit
-	case b.isCapped(m):
+	case hasHeavyPartition:
 		return HeavyPartition
 	case shiftedByRules && slices.ContainsFunc(b.domainsWithoutShare(m), isSite):
 		return UnequalSites
@@ -160,15 +164,18 @@ func (b *balancer) obstacle(m Measure, broker int16, overBudget bool) Obstacle {
 // since those are reported as TopicRules.
 func (b *balancer) domainsWithoutShare(m Measure) (domains []int16) {
 	if m.isOfLeader() {
-		return nil
+		return nil // The bounds apply to replicas, not to leaders.
 	}
+	// possible has the lowest and the highest load that the bounds allow in each domain.
 	possible := make([]band, b.domains.Len())
 	total := 0.0
 	for _, p := range b.pools() {
-		if len(p.sample.topic.Eligible) < len(b.usable) {
+		isRestricted := len(p.sample.topic.Eligible) < len(b.usable)
+		if isRestricted {
 			continue
 		}
-		total += p.load[m] * float64(len(p.sample.brokers))
+		replicationFactor := len(p.sample.brokers)
+		total += p.load[m] * float64(replicationFactor)
 		for domain, bound := range p.sample.bounds {
 			possible[domain].low += p.load[m] * float64(bound.Min)
 			possible[domain].high += p.load[m] * float64(bound.Max)

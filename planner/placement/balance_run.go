@@ -8,6 +8,15 @@ import (
 // balancer does one run of the second stage. It searches for a placement in which every load is
 // within its band (see balance_bands.go). This file decides whether to search, and which result to
 // keep. balance_search.go has the search itself.
+//
+// These terms apply to each measure, such as disk use:
+//   - A broker's share is the load that it should have, such as 100 GB.
+//   - Its limit is the range that the tolerance allows, such as 90 to 110 GB. A load outside of it triggers a search.
+//   - Its band is the narrower range that the search tries to reach, such as 93 to 107 GB.
+//   - The excess is the weighted sum of all brokers' distances from their bands.
+//
+// A multiplier scales the penalty for a load outside of its band. The higher it is, the more the search copies for the
+// same gain. The arguments of descend are the first multiplier and the ceiling to which it can rise.
 type balancer struct {
 	*model
 	// constraints has the constraints of each broker.
@@ -141,7 +150,8 @@ func (b *balancer) collectItems() {
 // with a replica that is out of sync is left alone, because apply would have to wait for that
 // replica.
 func (p *partition) canBalance() bool {
-	if p.bounds == nil || p.pinned || p.leader == none || p.relievesDisk {
+	isImmovable := p.bounds == nil
+	if isImmovable || p.pinned || p.leader == none || p.relievesDisk {
 		return false
 	}
 	lags := slices.ContainsFunc(p.OutOfISR, func(b int16) bool { return has(p.brokers, b) })
@@ -169,7 +179,7 @@ func (b *balancer) run(budget int64) (overBudget bool) {
 	if !triggered {
 		return false
 	}
-	start := b.searchAroundHotPartitions()
+	start := b.searchAroundHotPartitions() // b now has the result, and start the placement before the search.
 	if !b.isWorthwhile(start) {
 		b.restore(start)
 		return false
@@ -272,7 +282,8 @@ func (b *balancer) retryShuffled(start checkpoint) bool {
 // isWorthwhile reports whether the placement improves enough on the given checkpoint to justify its moves.
 // If small gains were accepted, noise in the measured traffic would cause one plan after the other.
 func (b *balancer) isWorthwhile(start checkpoint) bool {
-	if start.clearlyUneven && !b.isBeyondLimits(0) {
+	const noMargin = 0
+	if start.clearlyUneven && !b.isBeyondLimits(noMargin) {
 		return true
 	}
 	if !b.isCloserToLimits(start) {

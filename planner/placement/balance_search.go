@@ -11,6 +11,9 @@ import "slices"
 // constraint that stays violated, so copies follow in the order of their gain per byte. Costs are
 // measured against the cluster before the plan. So undoing a step saves its cost, and choosing
 // another target for a copy is free.
+//
+// An item is a partition. A constraint is one measure, such as DiskUse, on one broker. Its share is
+// the load that the broker should have, and its band is the range that the search tries to reach.
 
 // These constants control the multipliers of penalties. For scale, copying all data of an average
 // broker costs about 1.
@@ -110,7 +113,8 @@ func (b *balancer) stepAll() {
 	for batch := range slices.Chunk(b.itemsToVisit(), prefetchBatch) {
 		b.prefetch(batch)
 		for _, it := range batch {
-			// An unchanged item has no free step, and canGain can rule out its other steps.
+			// A free step adds no copy and no leader change, so only a changed item can have one.
+			// For an unchanged item, canGain can rule out all steps without a search.
 			if !b.isChanged[it.index] {
 				if b.onlyFreeSteps || !b.canGain(it) {
 					continue
@@ -176,7 +180,8 @@ func (b *balancer) isVisited(i int) bool {
 	return (uint32(b.round)+uint32(i))%period == 0
 }
 
-// findUnderloaded sets slopes, underloaded and lowestSlopes for a round.
+// findUnderloaded lists, by rack, the brokers that are below one of their bands. Such a load has a
+// negative slope. The function also stores all slopes for the round, and the lowest one of each measure.
 func (b *balancer) findUnderloaded() {
 	clear(b.underloaded)
 	b.lowestSlopes = loads{}
@@ -199,7 +204,8 @@ func (b *balancer) raiseMultipliers(ceiling float64) (rose bool) {
 		for _, m := range b.Balance.Measures {
 			c := &b.constraints[broker][m]
 			limit := ceiling * importance[m]
-			if m == DiskUse && b.disks[broker].pressureAtEnd(0) > plentyOfSpace {
+			isNearlyFullDisk := m == DiskUse && b.disks[broker].pressureAtEnd(0) > plentyOfSpace
+			if isNearlyFullDisk {
 				limit *= fullDiskPriority
 			}
 			if c.distance(c.load) > 0 && c.multiplier < limit {
@@ -242,22 +248,23 @@ func (b *balancer) undoMarginalSteps() {
 
 // centerTraffic brings NetworkOut closer to the shares than the bands require, as far as that is
 // possible without copying more bytes. It does so only if there are heavy partitions. If a few
-// partitions make up a broker's traffic, their noise does not average out. It could then cross the
-// usual gap between band and limit, and cause another plan.
+// partitions make up a broker's traffic, their noise does not average out. The next measurement
+// could then be so far outside of the band that it causes another plan.
 func (b *balancer) centerTraffic(widths loads) {
 	const rounds = 5
-	const centeredWidth = 0.3
+	const centeredWidth = 0.3 // Widths are fractions of the tolerance.
 	const gentleMultiplier = 3
 	// A partition is heavy if it has this fraction of an average broker's load.
 	const heavy = 0.1
 	hasHeavyItem := len(b.items) > 0 && b.items[0].relativeLoad >= heavy // The heaviest item comes first.
-	if b.noise() == 0 || !hasHeavyItem {
+	hasTrafficNoise := b.noise() != 0
+	if !hasTrafficNoise || !hasHeavyItem {
 		return
 	}
 	start := b.save()
 	fullBudget := b.budget
 	defer func() { b.budget = fullBudget }()
-	b.budget = b.spent
+	b.budget = b.spent // This allows no more bytes to be copied.
 	centered := widths
 	// Leader changes alone can reach this narrower band.
 	centered[NetworkOut] = centeredWidth

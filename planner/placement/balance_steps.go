@@ -8,6 +8,9 @@ import (
 // This file finds the best step for one partition, checks whether the step is allowed, and carries
 // it out. balance_search.go calls it for each partition in each round, and explains costs and
 // penalties. A delta is a change of cost plus penalties, so a negative delta is a gain.
+//
+// A broker's slope is how much its penalty grows with one more unit of load. The slope is 0 while the load is within
+// its band, and negative if the broker is underloaded. Slopes give cheap lower bounds for deltas.
 
 // step changes one partition: it moves a replica, changes the preferred leader, or both.
 type step struct {
@@ -27,7 +30,8 @@ func (it *item) leaderStep(newLeader int16) step {
 func (s step) movesReplica() bool { return s.from != none }
 func (s step) movesLeader() bool  { return s.newLeader != s.leader }
 
-// addedCopies returns how the step changes the number of copies: by -1, 0 or 1.
+// addedCopies returns how the step changes the number of copies: by -1, 0 or 1. A copy is a replica on a
+// broker that had none before the plan.
 func (s step) addedCopies() (n int) {
 	if s.wasOn(s.from) {
 		n++
@@ -38,7 +42,8 @@ func (s step) addedCopies() (n int) {
 	return n
 }
 
-// addedBytes returns how the step changes the bytes that count against the budget.
+// addedBytes returns how the step changes the bytes that count against the budget. The copies that the
+// partition's rules need (ruleCopies) do not count.
 func (s step) addedBytes() int64 {
 	copiesAfter := s.copies() + s.addedCopies()
 	balanceCopiesAfter := max(0, copiesAfter-int(s.ruleCopies))
@@ -74,7 +79,7 @@ const (
 
 // replicaPenalty returns how a broker's penalty changes if it gets or loses a replica.
 func (b *balancer) replicaPenalty(it *item, broker int16, sign float64) (sum float64) {
-	for m := DiskUse; m <= ReplicaCount; m++ {
+	for m := DiskUse; m <= ReplicaCount; m++ { // Every replica adds to these measures.
 		sum += b.constraints[broker][m].penaltyChange(sign * it.load[m])
 	}
 	return sum
@@ -83,7 +88,7 @@ func (b *balancer) replicaPenalty(it *item, broker int16, sign float64) (sum flo
 // leaderDelta returns how cost and penalty change if a broker gets or loses the leadership.
 func (b *balancer) leaderDelta(it *item, broker int16, sign float64) float64 {
 	sum := sign*it.leaderCost(broker) + b.spreadDelta(it, broker, sign)
-	for m := NetworkOut; m <= LeaderCount; m++ {
+	for m := NetworkOut; m <= LeaderCount; m++ { // Only the leader adds to these measures.
 		sum += b.constraints[broker][m].penaltyChange(sign * it.load[m])
 	}
 	return sum
@@ -217,7 +222,8 @@ func (f *stepFinder) considerTargets(from int16, brokers []int16, copyDelta floa
 	if f.it.relativeLoad < light && len(f.items) > manyItems {
 		triesLeft = min(triesLeft, fewBrokers)
 	}
-	for _, piece := range rotated(brokers, f.it.firstSlot+f.round) {
+	seed := f.it.firstSlot + f.round // It varies by partition and by round.
+	for _, piece := range rotated(brokers, seed) {
 		piece = piece[:min(triesLeft, len(piece))]
 		triesLeft -= len(piece)
 		for _, to := range piece {
@@ -309,7 +315,7 @@ func (b *balancer) takeStep(s step) {
 func (b *balancer) isAllowed(s step) bool {
 	if b.onlyFreeSteps || !s.Movable {
 		addsElection := s.movesLeader() && s.leader == s.oldLeader
-		movesOldReplica := s.wasOn(s.from)
+		movesOldReplica := s.wasOn(s.from) // In contrast, another target for a planned copy costs nothing.
 		if addsElection || movesOldReplica {
 			return false
 		}
@@ -347,7 +353,7 @@ func (b *balancer) isAffordable(s step) bool {
 	if s.addedCopies() <= 0 {
 		return true
 	}
-	if s.Size < 0 {
+	if isSizeUnknown := s.Size < 0; isSizeUnknown {
 		return b.Balance.MaxCopy == math.MaxInt64
 	}
 	return b.Balance.MaxCopy > 0 && s.addedBytes() <= b.budget-b.spent
@@ -390,7 +396,8 @@ func (b *balancer) countsOf(t *topic) *topicCounts {
 		counts.ledBefore = make([]int32, len(b.Brokers))
 		for i := range t.Partitions {
 			if p := &t.Partitions[i]; !p.isNew() {
-				counts.ledBefore[p.Replicas[0]]++
+				oldLeader := p.Replicas[0]
+				counts.ledBefore[oldLeader]++
 			}
 		}
 		var replicas, weight float64
@@ -436,7 +443,7 @@ func (b *balancer) keepsReplicasSpread(s step) bool {
 		return false
 	}
 	if s.wasOn(s.to) {
-		return true
+		return true // The replica only returns to where it was before the plan.
 	}
 	topicReplicas := float64(len(s.topic.partitions) * len(s.brokers))
 	shareByWeight := counts.replicasPerWeight * b.weight(s.to)

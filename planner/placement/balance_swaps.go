@@ -38,7 +38,8 @@ type halfSwap struct {
 type swap struct {
 	give, get halfSwap
 	partner   int16
-	delta     float64
+	// delta is the change of the total cost, including penalties. A swap gains if delta is negative.
+	delta float64
 }
 
 // swapAll lets the brokers that are furthest outside of their bands make their best swap.
@@ -74,6 +75,7 @@ func (b *balancer) swappableItems() [][]*item {
 		if b.onlyFreeSteps && !b.isChanged[it.index] {
 			continue
 		}
+		// draw is pseudo-random, so that each round samples other items.
 		draw := uint32(hash(uint64(i)<<16 + uint64(b.round)))
 		for _, broker := range it.brokers {
 			isAmongHeaviest := len(out[broker]) < heavySwapItems // The heaviest items come first.
@@ -91,22 +93,24 @@ func (b *balancer) swappableItems() [][]*item {
 // none. The second argument has the items that each broker offers.
 func (b *balancer) bestSwap(broker int16, items [][]*item) swap {
 	best := swap{partner: none, delta: -roundingError}
+	// Only maxPartners brokers are tried, so vary the first one by broker and by round.
 	seed := b.round<<16 + int32(broker)
 	pieces := rotated(b.usable, seed)
-	partners := 0
+	partnersTried := 0
 	for _, partner := range slices.Concat(pieces[:]...) {
-		if partner == broker || partners == maxPartners {
+		if partner == broker || partnersTried == maxPartners {
 			continue
 		}
 		gives := b.halfSwaps(items[broker], broker, partner)
 		if len(gives) == 0 {
 			continue
 		}
-		partners++
+		partnersTried++
 		for _, get := range b.halfSwaps(items[partner], partner, broker) {
 			for i := range gives {
 				give := &gives[i]
 				delta := give.delta + get.delta
+				// If the brokers trade two leaderships of one topic, each leads as many of its partitions as before.
 				leadersCancel := give.topic == get.topic && give.movesLeader() && get.movesLeader()
 				if !leadersCancel {
 					delta += give.spreadDelta + get.spreadDelta
@@ -174,9 +178,11 @@ func (b *balancer) takeSwap(broker int16, s swap) {
 	change := func(m Measure) float64 {
 		return b.transferPenalty(m, broker, s.partner, s.give.moved[m]-s.get.moved[m])
 	}
-	serves := slices.MinFunc(b.Balance.Measures, func(x, y Measure) int { return cmp.Compare(change(x), change(y)) })
+	mostImproved := slices.MinFunc(b.Balance.Measures, func(x, y Measure) int {
+		return cmp.Compare(change(x), change(y))
+	})
 	for _, half := range [2]step{s.give.step, s.get.step} {
-		half.balancedFor = serves
+		half.balancedFor = mostImproved
 		b.takeStep(half)
 	}
 }

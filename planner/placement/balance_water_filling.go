@@ -45,7 +45,8 @@ func waterFill(roots []waterFillNode) {
 	for range maxSweeps {
 		change := 0.0
 		for i := range roots {
-			change += roots[i].distribute(roots[i].most)
+			poolLoad := roots[i].most
+			change += roots[i].distribute(poolLoad)
 		}
 		if change < converged {
 			return

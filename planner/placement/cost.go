@@ -44,11 +44,13 @@ func (m *model) marginalSkew(b int16, count int32) int64 {
 // the plan's scope, would change all shares and so cause moves.
 type topicTotals struct{ units, weight int64 }
 
-// marginalTopicSkew is like marginalSkew, for the replicas or leaders of one topic. There is one difference.
-// If a broker's share is 2.4 replicas, its third replica rounds the share up. Such a replica or leader costs the same
-// on every broker. Otherwise the broker with the highest weight would get every small topic.
+// marginalTopicSkew is like marginalSkew, for the replicas or leaders of one topic. The difference is that rounding a
+// share up costs the same on every broker. Otherwise the broker with the highest weight would get every small topic.
+//
+// A broker's share is its part of the topic, in proportion to its weight. If the share is 2.4 replicas, the third
+// replica rounds it up.
 func (m *model) marginalTopicSkew(totals topicTotals, b int16, count int32) int64 {
-	if totals.weight > 0 {
+	if hasWeightedBrokers := totals.weight > 0; hasWeightedBrokers {
 		// These three numbers are multiplied by totals.weight, which keeps them whole.
 		share := totals.units * max(1, m.Brokers[b].Weight)
 		before := int64(count) * totals.weight
@@ -62,9 +64,11 @@ func (m *model) marginalTopicSkew(totals topicTotals, b int16, count int32) int6
 	return m.marginalSkew(b, count)
 }
 
-// skewChange returns how the skew of a topic's counts changes if one unit moves between two brokers.
+// skewChange returns how the skew of a topic's counts changes if a replica or leader moves to another broker.
 func (m *model) skewChange(totals topicTotals, counts []int32, from, to int16) int64 {
-	return m.marginalTopicSkew(totals, to, counts[to]) - m.marginalTopicSkew(totals, from, counts[from]-1)
+	added := m.marginalTopicSkew(totals, to, counts[to])
+	removed := m.marginalTopicSkew(totals, from, counts[from]-1)
+	return added - removed
 }
 
 // marginalCost returns the cost of one more replica or leader on broker b. The last two arguments are how many
@@ -83,7 +87,8 @@ func (p *partition) moveCost(b int16) cost {
 }
 
 // disruption rates how much clients notice if the present replica on broker b is removed. Being in
-// sync weighs most, then being the live leader, and then being the preferred leader.
+// sync weighs most, then being the live leader, and then being the preferred leader. The partition is rated as it
+// will be once all restarting brokers are back.
 func (p *partition) disruption(b int16) (n int64) {
 	if p.isInSyncOnceBack(b) {
 		n += 4

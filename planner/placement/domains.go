@@ -124,6 +124,8 @@ func (d *Domains) EvenBounds(rf int16, brokersIn []int16) []Bound {
 // fitsOneMore reports whether a partition can have one more replica in a rack, and still place all of
 // its rf replicas within its bounds. inRack has the replicas that it has so far in each rack.
 func (d *Domains) fitsOneMore(bounds []Bound, rf int, inRack []int16, rack int16) bool {
+	// needed is the fewest replicas that the partition can end up with: those so far, the new one, and those that
+	// the minimums of racks and sites still ask for.
 	needed := 0
 	for _, s := range d.sites {
 		neededInSite := 0

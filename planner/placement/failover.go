@@ -10,9 +10,9 @@ import (
 // chooses which lists get a new order. failover_search.go finds the order, and failover_loads.go
 // computes the loads.
 
-// orderFollowers returns the final replica lists of all partitions, in one array that is indexed by
-// slot. Lists that change anyway get the order that gives the most even load after a failure. Other
-// lists are reordered only if the problem has a Balance.
+// orderFollowers returns the final replica lists of all partitions, one after another in one array.
+// partition.slotsIn returns one of them. Lists that change anyway get the order that gives the most even load after a
+// failure. Other lists are reordered only for a Promoted broker, or if the problem has a Balance.
 func (m *model) orderFollowers() []int16 {
 	lists := m.orderChangedLists()
 	m.promote(secondPlace, lists)
@@ -22,7 +22,7 @@ func (m *model) orderFollowers() []int16 {
 	return lists
 }
 
-// orderChangedLists returns the replica lists, indexed by slot, and orders the followers of the
+// orderChangedLists returns all replica lists in one array, and orders the followers of the
 // lists that change anyway. It first orders them for an even number of leaders after a failure. It
 // then reorders the lists of partitions with traffic, for even traffic after a failure. Last, the quietest
 // partitions even out the numbers again.
@@ -31,7 +31,7 @@ func (m *model) orderChangedLists() []int16 {
 	var changed, busy []*partition
 	for i := range m.partitions {
 		p := &m.partitions[i]
-		list := p.appendOrdered(p.slotsIn(lists)[:0])
+		list := p.appendOrdered(p.slotsIn(lists)[:0]) // This fills the partition's part of lists.
 		if p.pinned || p.keepsList() || p.leader == none {
 			continue
 		}
@@ -79,7 +79,8 @@ func (m *model) orderByCounts(partitions []*partition, lists []int16) {
 	choices := failoverChoices(partitions, LeaderCount, lists)
 	loads.search(choices, noFixedCost, roundsFor(len(choices), maxRounds))
 	best := slices.Clone(lists)
-	for round := range min(maxRounds, maxTieVisits/len(choices)) {
+	tieRounds := min(maxRounds, maxTieVisits/len(choices)) // Each round visits every partition.
+	for round := range tieRounds {
 		if gained := loads.searchTies(choices, round); gained {
 			copy(best, lists)
 		}
@@ -132,12 +133,13 @@ func (m *model) successorRank(p *partition, b int16) int32 {
 	// Both are above every leader rank, which is an int16.
 	const lagging, offline = 1 << 16, 1 << 17
 	rank := int32(m.leaderRank(p.topic, b))
+	leadsNow, preferredLeader := b == p.Leader, p.leader
 	switch {
 	case !m.Brokers[b].Alive || has(p.Offline, b):
 		return offline
 	case has(p.OutOfISR, b):
 		return lagging + rank
-	case b == p.Leader && !m.Brokers[p.leader].Alive:
+	case leadsNow && !m.Brokers[preferredLeader].Alive:
 		return 0
 	default:
 		return 1 + rank
@@ -215,8 +217,9 @@ func (m *model) copiesAnything() bool {
 // does not otherwise have. Apply elects the preferred leader of every changed list, which matters
 // if another broker leads now. A topic with rules for its leaders gets that election anyway.
 func (p *partition) reorderingElects() bool {
-	choosesLeaders := !p.topic.Passive && (p.topic.EvenLeaders || p.topic.ranks != nil)
-	return p.keepsList() && p.leader != p.Leader && !choosesLeaders
+	hasLeaderRules := !p.topic.Passive && (p.topic.EvenLeaders || p.topic.ranks != nil)
+	preferredLeadsNow := p.leader == p.Leader
+	return p.keepsList() && !preferredLeadsNow && !hasLeaderRules
 }
 
 // lowersPeak reports whether the peak load after at least one kind of failure has fallen by the
@@ -283,9 +286,9 @@ func (b *balancer) redirectForFailures() {
 }
 
 // staysInBands reports whether moving a follower leaves both brokers no further outside of their
-// bands than they are now.
+// bands than they are now. A band is the range of load that the search aims for.
 func (b *balancer) staysInBands(s step) bool {
-	for m := DiskUse; m <= ReplicaCount; m++ {
+	for _, m := range [...]Measure{DiskUse, NetworkIn, ReplicaCount} { // Only leaders add to the other measures.
 		source, target := &b.constraints[s.from][m], &b.constraints[s.to][m]
 		worsensSource := source.distance(source.load-s.load[m]) > source.distance(source.load)
 		worsensTarget := target.distance(target.load+s.load[m]) > target.distance(target.load)

@@ -202,7 +202,8 @@ func (f *failoverLoads) successorsOf(p *failoverPartition, list []int16) success
 			continue
 		}
 		for kind, failure := range ofLeader {
-			if failure != none && failure != f.brokers[b].failures[kind] {
+			survivesLeader := failure != none && failure != f.brokers[b].failures[kind]
+			if survivesLeader {
 				next.brokers[kind] = b
 				survivors[kind]++
 			}
@@ -214,6 +215,7 @@ func (f *failoverLoads) successorsOf(p *failoverPartition, list []int16) success
 	return next
 }
 
+// replace returns a copy in which one broker takes the place of another, with the same loads.
 func (s successors) replace(from, to int16) successors {
 	for kind, b := range s.brokers {
 		if b == from {
@@ -223,17 +225,17 @@ func (s successors) replace(from, to int16) successors {
 	return s
 }
 
-// relativeLoadAfter returns a broker's load after a failure, as a multiple of its even share. The last
-// argument is extra load to assume on the broker.
-func (f *failoverLoads) relativeLoadAfter(failure *failure, b int16, more float64) float64 {
-	return (f.baseline[b] + failure.added[b] + more) / (failure.even * f.brokers[b].weight)
+// relativeLoadAfter returns a broker's load after a failure, as a multiple of its even share. It first adds
+// extraLoad, which can be negative, to the broker's load.
+func (f *failoverLoads) relativeLoadAfter(failure *failure, b int16, extraLoad float64) float64 {
+	return (f.baseline[b] + failure.added[b] + extraLoad) / (failure.even * f.brokers[b].weight)
 }
 
 // penalty returns relativeLoadAfter to the power of 12, times the broker's weight. With so high a
 // power, lowering the sum of penalties mostly means lowering the load of the busiest brokers.
-func (f *failoverLoads) penalty(failure *failure, b int16, more float64) float64 {
-	level := f.relativeLoadAfter(failure, b, more)
-	cube := level * level * level
+func (f *failoverLoads) penalty(failure *failure, b int16, extraLoad float64) float64 {
+	relativeLoad := f.relativeLoadAfter(failure, b, extraLoad)
+	cube := relativeLoad * relativeLoad * relativeLoad
 	return cube * cube * cube * cube * f.brokers[b].weight
 }
 
@@ -250,7 +252,7 @@ func (f *failoverLoads) penaltyChange(leader int16, present, next successors) (s
 	return sum
 }
 
-// replaceSuccessors updates the loads for the change that penaltyChange rates.
+// replaceSuccessors moves the load of a partition with the given leader from its present successors to the new ones.
 func (f *failoverLoads) replaceSuccessors(leader int16, present, next successors) {
 	for kind, from := range present.brokers {
 		if to := next.brokers[kind]; to != from {
@@ -263,9 +265,9 @@ func (f *failoverLoads) replaceSuccessors(leader int16, present, next successors
 
 // overloads reports whether a failure of the partition's leader leaves its successor with more than the
 // given multiple of its even share.
-func (f *failoverLoads) overloads(p *failoverPartition, level float64) bool {
+func (f *failoverLoads) overloads(p *failoverPartition, limit float64) bool {
 	for kind, b := range f.successorsOf(p, p.list).brokers {
-		if b != none && f.relativeLoadAfter(f.failureOf(p.list[0], kind), b, 0) > level {
+		if b != none && f.relativeLoadAfter(f.failureOf(p.list[0], kind), b, 0) > limit {
 			return true
 		}
 	}

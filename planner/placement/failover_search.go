@@ -5,11 +5,14 @@ import "iter"
 // This file searches for the order of followers that gives the most even load after a failure. It
 // is a local search, which changes one replica list at a time to lower the penalties of
 // failover_loads.go.
+//
+// A partition's successors are the brokers that take over if its leader fails, alone or with its rack or site.
+// A gain is a fall in the penalty.
 
 // search gives each partition its best order, in rounds, until at most 1 % of the partitions still
-// gain. An order with other successors than at the start costs fixedCost times meanPartition, so a
-// list changes only for a gain above that.
-func (f *failoverLoads) search(partitions []failoverPartition, fixedCost float64, rounds int) {
+// gain. Other successors than at the start have a fixed cost, so a list changes only for a gain above that cost.
+// costInPartitions is that cost, as a multiple of the load of an average partition.
+func (f *failoverLoads) search(partitions []failoverPartition, costInPartitions float64, rounds int) {
 	atStart := make([][failureKinds]int16, len(partitions))
 	for i := range partitions {
 		atStart[i] = f.successorsOf(&partitions[i], partitions[i].list).brokers
@@ -18,7 +21,7 @@ func (f *failoverLoads) search(partitions []failoverPartition, fixedCost float64
 	for range rounds {
 		gains := 0
 		for i := range partitions {
-			if f.takeBestOrder(&partitions[i], atStart[i], fixedCost*f.meanPartition, takesTies) {
+			if f.takeBestOrder(&partitions[i], atStart[i], costInPartitions*f.meanPartition, takesTies) {
 				gains++
 			}
 		}
@@ -37,7 +40,8 @@ func (f *failoverLoads) searchTies(partitions []failoverPartition, round int) (g
 	const fixedCost = 0
 	var atStart [failureKinds]int16
 	for i := range partitions {
-		takesTies := hash(uint64(round)<<32+uint64(i))%2 == 0
+		seed := uint64(round)<<32 + uint64(i) // Each round picks another half.
+		takesTies := hash(seed)%2 == 0
 		if f.takeBestOrder(&partitions[i], atStart, fixedCost, takesTies) {
 			gained = true
 		}
@@ -91,7 +95,7 @@ func (f *failoverLoads) otherOrders(list []int16) iter.Seq[[]int16] {
 		for second := 1; second < len(list); second++ {
 			thirdMatters := f.failTogether(list[0], list[second], rackFails) ||
 				f.failTogether(list[0], list[second], siteFails)
-			lastThird := 2
+			lastThird := 2 // Index 2 is the third place, so no replica moves there.
 			if thirdMatters {
 				lastThird = max(2, len(list)-1)
 			}
@@ -110,7 +114,7 @@ func (f *failoverLoads) otherOrders(list []int16) iter.Seq[[]int16] {
 	}
 }
 
-// ranksNoWorse reports whether no new successor has a worse rank than the one that it replaces.
+// ranksNoWorse reports whether no new successor has a worse leader rank than the one that it replaces.
 func (f *failoverLoads) ranksNoWorse(p *failoverPartition, next, present successors) bool {
 	for kind, b := range next.brokers {
 		if b != none && f.rank(p.id, b) > f.rank(p.id, present.brokers[kind]) {
@@ -133,10 +137,10 @@ func moveForward(list []int16, from, to int) {
 // The candidates must be in the rack of the second replica, and not in the list. isAllowed must
 // also accept the new broker. It can be slow, so it is called last.
 func (f *failoverLoads) redirect(
-	p *failoverPartition, candidates []int16, fixedCost float64, isAllowed func(to int16) bool,
+	p *failoverPartition, candidates []int16, costInPartitions float64, isAllowed func(to int16) bool,
 ) int16 {
 	present := f.successorsOf(p, p.list)
-	best, lowest := int16(none), -fixedCost*f.meanPartition
+	best, lowest := int16(none), -costInPartitions*f.meanPartition
 	for _, to := range candidates {
 		tried := present.replace(p.list[1], to)
 		delta := f.penaltyChange(p.list[0], present, tried)
@@ -145,9 +149,10 @@ func (f *failoverLoads) redirect(
 		}
 	}
 	if best != none {
-		f.add(p, -1)
+		const remove, restore = -1, 1
+		f.add(p, remove)
 		p.list[1] = best
-		f.add(p, 1)
+		f.add(p, restore)
 	}
 	return best
 }

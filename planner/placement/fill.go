@@ -61,8 +61,8 @@ func (f *filler) repack(partitions []*partition) {
 	}
 }
 
-// complete chooses brokers for the missing replicas of a partition. If no replica has the
-// partition's neededRank yet, the first new replica goes to a broker that has it.
+// complete chooses brokers for the missing replicas of a partition. One replica must be on a broker whose leader rank
+// is p.neededRank or better (lower). If there is no such replica yet, the first new one goes to such a broker.
 func (f *filler) complete(p *partition) {
 	for i, b := range p.brokers {
 		if b != none {
@@ -98,6 +98,7 @@ func (f *filler) bestBroker(p *partition, worstRank int16) int16 {
 		if g.rank > worstRank || !f.fitsInRack(p, f.inDomain, g.rack) {
 			continue
 		}
+		// The start in the list depends on the partition, so that ties do not always go to the same broker.
 		for _, brokers := range rotated(g.brokers, p.firstSlot) {
 			for _, b := range brokers {
 				score := f.score(p, b)
@@ -126,11 +127,11 @@ func (f *filler) bestBroker(p *partition, worstRank int16) int16 {
 // score rates a broker for a partition's next replica. Scores compare lexicographically,
 // and lower is better.
 func (f *filler) score(p *partition, b int16) [3]int64 {
-	grade := int64(f.pressureWith(p, b, atPeak))
+	diskPressure := int64(f.pressureWith(p, b, atPeak))
 	if f.byFreeSpace {
-		return [3]int64{grade, -f.disks[b].freeAtEnd}
+		return [3]int64{diskPressure, -f.disks[b].freeAtEnd}
 	}
 	inTopic := f.marginalTopicSkew(p.topic.replicaTotals, b, f.ofTopic[b])
 	inCluster := f.marginalSkew(b, f.replicas[b])
-	return [3]int64{grade, inTopic, inCluster}
+	return [3]int64{diskPressure, inTopic, inCluster}
 }

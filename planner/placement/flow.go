@@ -55,6 +55,8 @@ type pathLabel struct {
 	from int16
 }
 
+func (l *pathLabel) hasArc() bool { return l.unit != none }
+
 // flowNetwork provides the units that a flow moves. spreader implements it for replicas, and
 // leaderChooser for leaders. Arcs are computed on demand, because every move changes them.
 type flowNetwork interface {
@@ -113,7 +115,7 @@ func (f *flow) improve(n flowNetwork) bool {
 			if f.augment(n) {
 				return true
 			}
-			continue
+			continue // augment has blocked a unit, so search again without that unit.
 		}
 		end := f.cheapestEnd()
 		if end == none {
@@ -157,7 +159,7 @@ func (f *flow) findCycle() int16 {
 	for _, b := range f.nodes {
 		f.stamp++
 		// The walk ends where the path begins, or at a broker that this call has already visited.
-		for f.visited[b] < firstStamp && f.labels[b].unit != none {
+		for f.visited[b] < firstStamp && f.labels[b].hasArc() {
 			f.visited[b] = f.stamp
 			b = f.labels[b].from
 		}
@@ -176,7 +178,7 @@ func (f *flow) cheapestEnd() int16 {
 	var least cost
 	for _, b := range f.nodes {
 		l := &f.labels[b]
-		if l.unit == none {
+		if !l.hasArc() {
 			continue
 		}
 		total := l.cost.plus(&f.nextUnit[b])
@@ -191,11 +193,11 @@ func (f *flow) cheapestEnd() int16 {
 // tracePath sets f.path to the arcs of the path or cycle that ends at a broker, the last arc first.
 func (f *flow) tracePath(end int16) {
 	f.path = f.path[:0]
-	for b := end; f.labels[b].unit != none; {
+	for b := end; f.labels[b].hasArc(); {
 		l := &f.labels[b]
 		f.path = append(f.path, arc{unit: l.unit, from: l.from, to: b})
 		b = l.from
-		if b == end {
+		if closesCycle := b == end; closesCycle {
 			return
 		}
 	}
@@ -225,12 +227,12 @@ func (f *flow) augment(n flowNetwork) bool {
 // augmentDisjointPaths reuses the labels of the last search. It augments along each further negative
 // path that shares no broker with a path already used. That saves one search per path.
 func (f *flow) augmentDisjointPaths(n flowNetwork) {
-	f.stamp++
+	f.stamp++ // From here on, a broker has the current stamp if it is on a path that was used.
 	f.stampPath()
 	for _, b := range f.nodes {
 		l := &f.labels[b]
 		var zero cost
-		endsNegativePath := l.unit != none && l.cost.plusLess(&f.nextUnit[b], &zero)
+		endsNegativePath := l.hasArc() && l.cost.plusLess(&f.nextUnit[b], &zero)
 		if !endsNegativePath || f.visited[b] == f.stamp {
 			continue
 		}

@@ -44,7 +44,8 @@ func (s selection) isWorseThan(than selection) bool {
 	return cmp.Or(cmp.Compare(len(s.brokers), len(than.brokers)), cmp.Compare(s.inSync, than.inSync)) < 0
 }
 
-// choose returns the replicas of a partition that stay, and the partition's neededRank.
+// choose returns the replicas of a partition that stay, and its neededRank. The partition must end up with a replica
+// of that leader rank or a better one. Rank 0 is the best, and anyRank requires nothing.
 //
 // If the topic has a leader preference, choose looks for the best leader rank that one replica can
 // have without an extra copy. If the preference is required, it can also drop a replica to make
@@ -54,7 +55,8 @@ func (k *keeper) choose(p *partition) (kept selection, neededRank int16) {
 	replicas := k.healthiestFirst(p)
 	unranked := k.selectWithinBounds(p, replicas, none)
 	needsNewReplica := len(unranked.brokers) != len(p.brokers)
-	ranksMatter := t.ranks != nil && (needsNewReplica || t.LeaderRequired)
+	hasLeaderPreference := t.ranks != nil
+	ranksMatter := hasLeaderPreference && (needsNewReplica || t.LeaderRequired)
 	if !ranksMatter {
 		return unranked, anyRank
 	}
@@ -67,7 +69,9 @@ func (k *keeper) choose(p *partition) (kept selection, neededRank int16) {
 		if !ranked.isWorseThan(unranked) {
 			return ranked, rank
 		}
-		isBestSoFar := neededRank == anyRank || kept.isWorseThan(ranked)
+		// With this rank, fewer replicas stay, or fewer that are in sync. Only a required preference is worth that.
+		isFirstPossibleRank := neededRank == anyRank
+		isBestSoFar := isFirstPossibleRank || kept.isWorseThan(ranked)
 		if t.LeaderRequired && isBestSoFar {
 			kept, neededRank = ranked, rank
 		}
@@ -85,7 +89,8 @@ func (t *topic) allowedRanks(replicas []presentReplica) []int16 {
 	for _, r := range replicas {
 		ranks = append(ranks, t.rank(r.broker))
 	}
-	ranks = slices.DeleteFunc(ranks, func(rank int16) bool { return t.LeaderRequired && rank >= t.LeaderRanks })
+	rankOfUnnamed := t.LeaderRanks
+	ranks = slices.DeleteFunc(ranks, func(rank int16) bool { return t.LeaderRequired && rank >= rankOfUnnamed })
 	slices.Sort(ranks)
 	return slices.Compact(ranks)
 }
@@ -118,7 +123,7 @@ func (k *keeper) healthOf(p *partition, b int16) health {
 	return inSync
 }
 
-// awaits reports whether a broker restarts, and the partition is placed as if that broker were up.
+// awaits reports whether the partition waits for broker b to finish a restart. If so, it is placed as if b were up.
 func (p *partition) awaits(b int16) bool { return !p.Urgent && p.topic.restarts(b) }
 
 // leaderOnceBack returns the broker that will lead an existing partition once all restarts have ended.
@@ -163,7 +168,7 @@ func (k *keeper) selectWithinBounds(p *partition, replicas []presentReplica, res
 		k.inDomain[rack]++
 		k.chosen = append(k.chosen, r.broker)
 		out.brokers = k.chosen[first:]
-		if r.health <= inSync {
+		if r.health == leading || r.health == inSync {
 			out.inSync++
 		}
 	}
@@ -174,7 +179,7 @@ func (k *keeper) selectWithinBounds(p *partition, replicas []presentReplica, res
 // rank or a better one. It either keeps such a replica, or leaves room for a new one. The second result is
 // false if neither is possible.
 func (k *keeper) selectWithRank(p *partition, replicas []presentReplica, rank int16) (best selection, ok bool) {
-	rackAdmits := func(rack int16) bool {
+	admitsFirstReplica := func(rack int16) bool {
 		clear(k.inDomain)
 		return k.fitsInRack(p, k.inDomain, rack)
 	}
@@ -185,7 +190,7 @@ func (k *keeper) selectWithRank(p *partition, replicas []presentReplica, rank in
 		}
 	}
 	for _, r := range replicas {
-		if p.topic.rank(r.broker) <= rank && rackAdmits(k.rackOf[r.broker]) {
+		if p.topic.rank(r.broker) <= rank && admitsFirstReplica(k.rackOf[r.broker]) {
 			// The replica is now listed twice, but selectWithinBounds skips the second entry.
 			thisOneFirst := append([]presentReplica{r}, replicas...)
 			consider(k.selectWithinBounds(p, thisOneFirst, none))
@@ -193,7 +198,7 @@ func (k *keeper) selectWithRank(p *partition, replicas []presentReplica, rank in
 	}
 	for _, g := range p.topic.groups {
 		hasFreeBroker := slices.ContainsFunc(g.brokers, func(b int16) bool { return !p.wasOn(b) && p.allows(b) })
-		if g.rank <= rank && hasFreeBroker && rackAdmits(g.rack) {
+		if g.rank <= rank && hasFreeBroker && admitsFirstReplica(g.rack) {
 			consider(k.selectWithinBounds(p, replicas, g.rack))
 		}
 	}

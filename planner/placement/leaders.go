@@ -7,8 +7,11 @@ import (
 // chooseLeaders chooses each partition's preferred leader among its replicas. It causes no copies.
 //
 // Only the replicas with the best leader rank can lead. If the present leader is one of them, it
-// stays, unless it is a stand-in or the topic has EvenLeaders. All other partitions are called open. A
-// min-cost flow gives them the leaders that make their topic most even, with the fewest changes.
+// stays. There are two exceptions: the topic has EvenLeaders, or the leader is only a stand-in for a
+// dead or demoted one.
+//
+// A partition whose leader is still to be chosen is called open. A min-cost flow gives the open
+// partitions the leaders that make their topic most even, with the fewest changes.
 func (m *model) chooseLeaders() {
 	l := &leaderChooser{
 		model:       m,
@@ -53,7 +56,8 @@ func (m *model) chooseLeaders() {
 type leaderChooser struct {
 	*model
 	flow *flow
-	// leadCost has, for each slot, the cost of making that replica the leader, or cannotLead.
+	// leadCost has the cost of making each replica the leader, or cannotLead. Replica i of partition p is at
+	// index p.firstSlot+i.
 	leadCost []int8
 	// ofAllTopics has the number of leaders of all topics on each broker.
 	ofAllTopics []int32
@@ -69,15 +73,15 @@ type leaderChooser struct {
 const (
 	// cannotLead is the leadCost of a replica that must not become the leader.
 	cannotLead = -1
-	// noLeadersRank is the rank of a demoted broker: one with NoLeaders. It is worse than any rank in a leader
-	// preference.
-	noLeadersRank = anyRank - 1
+	// demotedRank is the rank of a demoted broker: one with NoLeaders. It is worse than every rank in a leader
+	// preference. Only anyRank is worse still, which in this file means that no replica can lead.
+	demotedRank = anyRank - 1
 )
 
 // leaderRank returns a broker's rank as a leader of the topic. 0 is the best.
 func (m *model) leaderRank(t *topic, b int16) int16 {
 	if m.Brokers[b].NoLeaders {
-		return noLeadersRank
+		return demotedRank
 	}
 	return t.rank(b)
 }
@@ -115,7 +119,7 @@ func (l *leaderChooser) bestCandidateRank(p *partition) int16 {
 // The first choice is the present preferred leader, even if it is down. The second choice is the live leader.
 // If neither can keep leading, the result is none. bestRank is the partition's bestCandidateRank.
 func (l *leaderChooser) initialLeader(p *partition, bestRank int16) (leader int16, isOpen bool) {
-	hasUndemotedCandidate := bestRank < noLeadersRank
+	hasUndemotedCandidate := bestRank < demotedRank
 	if p.HasStandIn && hasUndemotedCandidate {
 		// Among equally good candidates, prefer the live leader, which saves an election.
 		if has(p.brokers, p.Leader) && l.costToLead(p, p.Leader, bestRank) != cannotLead {
@@ -146,9 +150,9 @@ func (l *leaderChooser) rankFor(p *partition, b int16) int16 {
 }
 
 // canKeepLeading reports whether broker b, which is the preferred or the live leader, can stay the
-// leader. bestRank is the best leader rank among the partition's replicas.
+// leader. bestRank is the partition's bestCandidateRank.
 func (l *leaderChooser) canKeepLeading(p *partition, b, bestRank int16) bool {
-	hasUndemotedCandidate := bestRank < noLeadersRank
+	hasUndemotedCandidate := bestRank < demotedRank
 	if l.isDown(b) && hasUndemotedCandidate && l.failsOverToDemoted(p) {
 		return false
 	}
@@ -164,7 +168,7 @@ func (l *leaderChooser) canKeepLeading(p *partition, b, bestRank int16) bool {
 		return true
 	}
 	// In a Passive topic, a better rank alone changes no leader. Only NoLeaders does.
-	return p.topic.Passive && rank != noLeadersRank
+	return p.topic.Passive && rank != demotedRank
 }
 
 // failsOverToDemoted reports whether a broker with NoLeaders leads, or would lead, in place of a
@@ -253,17 +257,17 @@ const maxExactLeaders = 20_000
 func (l *leaderChooser) relaxArcs() {
 	for unit, p := range l.open {
 		costs := l.leadCost[p.firstSlot:]
-		var present int8
+		var presentLeaderCost int8
 		for i, b := range p.brokers {
 			if b == p.leader {
-				present = costs[i]
+				presentLeaderCost = costs[i]
 			}
 		}
 		for i, b := range p.brokers {
 			if costs[i] == cannotLead || b == p.leader {
 				continue
 			}
-			arcCost := cost{changeCount: int64(costs[i] - present)}
+			arcCost := cost{changeCount: int64(costs[i] - presentLeaderCost)}
 			if len(l.open) > maxExactLeaders {
 				arcCost[changeCount] = 1
 			}

@@ -10,6 +10,9 @@ import (
 // who gets a copy, and who leads. This file makes these free choices, which is called leveling. It has one
 // cost for all of them: first the skew of the topic, and then the squared loads of the brokers. For example,
 // a topic with one partition is even on any broker, so bytes and traffic decide.
+//
+// A topic's skew says how unevenly its replicas or leaders are spread over the brokers. A broker's share is the load
+// that it would have in a perfectly balanced cluster.
 
 // levelReplicas chooses the brokers of the replicas that must be copied or created anyway. It also chooses which
 // replica to drop. For example, with a lower replication factor, [1 2 3] can become [1 2] or [1 3].
@@ -26,7 +29,8 @@ func (m *model) levelReplicas() {
 		}
 		for j, b := range p.brokers {
 			canStayInstead := func(other int16) bool { return p.isFreeMove(b, other) }
-			if !p.wasOn(b) || slices.ContainsFunc(p.Replicas, canStayInstead) {
+			isArrival := !p.wasOn(b)
+			if isArrival || slices.ContainsFunc(p.Replicas, canStayInstead) {
 				choices = append(choices, openChoice{partition: p, broker: &p.brokers[j]})
 			}
 		}
@@ -40,7 +44,7 @@ func (m *model) levelReplicas() {
 		totals:   func(t *topic) topicTotals { return t.replicaTotals },
 		targets: func(c openChoice) []int16 {
 			if c.wasOn(*c.broker) {
-				return c.Replicas
+				return c.Replicas // A kept replica can only be exchanged for a dropped one.
 			}
 			return c.topic.Eligible
 		},
@@ -57,8 +61,8 @@ func (m *model) levelReplicas() {
 }
 
 // isFreeMove reports whether a replica of the placement so far can go to another broker at no cost. A copy can get
-// another target. A kept replica can be exchanged for a dropped replica, unless the dropped replica is less healthy or
-// has a worse leader rank.
+// another target. A kept replica can be exchanged for a dropped replica, unless the dropped replica matters less to
+// clients or has a worse leader rank.
 func (p *partition) isFreeMove(from, to int16) bool {
 	if !p.wasOn(from) {
 		return !p.wasOn(to)
@@ -70,9 +74,10 @@ func (p *partition) isFreeMove(from, to int16) bool {
 	if !p.allows(from) {
 		return false // A replica that is kept on an ineligible broker stays there (see isExempt).
 	}
-	isAsHealthy := p.disruption(to) >= p.disruption(from)
+	// disruption rates the harm of removing a replica. It is highest for a replica that is in sync and leads.
+	mattersAsMuch := p.disruption(to) >= p.disruption(from)
 	ranksAsWell := p.topic.rank(to) <= p.topic.rank(from)
-	return isAsHealthy && ranksAsWell
+	return mattersAsMuch && ranksAsWell
 }
 
 // levelLeaders chooses the leader again for the partitions that get another preferred leader anyway. Among equally good
@@ -85,7 +90,8 @@ func (l *leaderChooser) levelLeaders() {
 			continue
 		}
 		getsOtherLeader := p.HasStandIn || p.leader != p.Replicas[0]
-		if getsOtherLeader && p.WriteRate+p.ReadRate > 0 {
+		hasTraffic := p.WriteRate+p.ReadRate > 0
+		if getsOtherLeader && hasTraffic {
 			choices = append(choices, openChoice{partition: p, broker: &p.leader})
 		}
 	}
@@ -232,6 +238,7 @@ func (l *leveler) ignoreSmallDifferences(choices []openChoice) {
 		c := &choices[i]
 		b := *c.broker
 		isMuchEmptier := held[b] < (1-small)*fair[b]
+		// A restarting broker gets its copies late, and a much emptier one gets more copies than the others.
 		isBottleneck := l.Brokers[b].Restarts || isMuchEmptier
 		if isBottleneck && !c.wasOn(b) {
 			toBottlenecks += float64(c.bytes())
@@ -373,22 +380,23 @@ func (l *leveler) pairGain(c *openChoice, to int16) float64 {
 // whether any broker lowers the cost.
 func (l *leveler) moveToBest(c *openChoice, tries int, round int32) bool {
 	targets := l.targets(*c)
+	// The hash varies the first target by partition, so that the choices do not all try the same few brokers.
 	start := int(hash(uint64(c.firstSlot)) % uint64(len(targets)))
 	triedBefore := int(round) * tries
-	best, leastSkew, bestGain := int16(none), int64(0), 0.0
+	best, bestSkewChange, bestGain := int16(none), int64(0), 0.0
 	for i := range min(tries, len(targets)) {
 		to := targets[(start+triedBefore+i)%len(targets)]
-		skew := l.topicSkewChange(c, to)
-		if skew > leastSkew {
+		skewChange := l.topicSkewChange(c, to)
+		if skewChange > bestSkewChange {
 			continue
 		}
-		if skew == 0 && c.isNew() && l.upsetsCounts(*c.broker, to) {
+		if skewChange == 0 && c.isNew() && l.upsetsCounts(*c.broker, to) {
 			continue
 		}
 		gain := l.gain(*c.broker, to, &c.load) + l.pairGain(c, to)
-		isBetter := skew < leastSkew || gain > bestGain
+		isBetter := skewChange < bestSkewChange || gain > bestGain
 		if isBetter && l.unitKind.canMove(*c, to) {
-			best, leastSkew, bestGain = to, skew, gain
+			best, bestSkewChange, bestGain = to, skewChange, gain
 		}
 	}
 	if best != none {

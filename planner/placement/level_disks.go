@@ -8,7 +8,7 @@ import (
 	"ballast/state"
 )
 
-// Leveling puts an even topic first, so it gives a small disk as many copies as a large one. This file makes the one
+// Leveling spreads each topic evenly, so it gives a small disk as many copies as a large one. This file makes the one
 // exception: it takes copies away from a disk that would end much fuller than the others. It only changes the targets
 // of copies that are needed anyway. So it never starts a move, and does not touch new partitions or choose leaders.
 
@@ -20,7 +20,8 @@ const maxAboveMean = 0.1
 func (l *leveler) spareFullerDisks(choices []openChoice) {
 	const maxRounds = 8
 	copies := lists.Filter(choices, openChoice.isRedirectable)
-	// The copies with the most bytes for their traffic go first, since a large disk does not come with a fast network.
+	// Large copies with little traffic go first, because a broker with a larger disk may have no faster network.
+	// Adding negligibleRate avoids a division by 0.
 	sortHeaviestFirst(copies, func(c *openChoice) (float64, int32) {
 		return float64(c.Size) / float64(c.WriteRate+negligibleRate), c.firstSlot
 	})
@@ -34,7 +35,8 @@ func (l *leveler) spareFullerDisks(choices []openChoice) {
 // isRedirectable reports whether a choice is a copy whose target can depend on how full the disks are. A topic with
 // EvenReplicas must stay even, or the next plan would move its replicas back.
 func (c openChoice) isRedirectable() bool {
-	return c.bytes() > 0 && !c.wasOn(*c.broker) && !c.topic.EvenReplicas
+	copiesData := c.bytes() > 0 && !c.wasOn(*c.broker)
+	return copiesData && !c.topic.EvenReplicas
 }
 
 // redirectCopies is one round of spareFullerDisks. It reports whether any copy got another target.

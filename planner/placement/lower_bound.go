@@ -28,7 +28,8 @@ func (m *model) copiesBound() int {
 		}
 		if t.mustBeEven {
 			t.countReplicas(after)
-			forced = max(forced, m.forcedArrivals(t, before, after)-created)
+			copiedArrivals := m.forcedArrivals(t, before, after) - created // New partitions need no copies.
+			forced = max(forced, copiedArrivals)
 		}
 		bound += forced
 	}
@@ -46,12 +47,12 @@ func (m *model) forcedCopies(p *partition) int {
 	}
 	t := p.topic
 	present := make([]int16, m.rackCount)
-	lacksLeader := t.LeaderRequired
+	lacksRequiredLeader := t.LeaderRequired
 	for _, b := range p.Replicas {
 		if m.canKeep(p, b) {
 			present[m.rackOf[b]]++
 			if isPreferred := t.rank(b) < t.LeaderRanks; isPreferred {
-				lacksLeader = false
+				lacksRequiredLeader = false
 			}
 		}
 	}
@@ -68,8 +69,8 @@ func (m *model) forcedCopies(p *partition) int {
 		mustArrive += max(racksLack, siteLacks)
 	}
 	copies := int(max(p.RF-canStay, mustArrive))
-	if lacksLeader {
-		return max(copies, 1)
+	if lacksRequiredLeader {
+		return max(copies, 1) // One replica must move to a broker that is preferred as leader.
 	}
 	return copies
 }
@@ -83,9 +84,9 @@ func (m *model) forcedCopies(p *partition) int {
 // must arrive: the first broker could as well keep its third replica. If they hold 4, 3 and 0 and
 // end with 3, 2 and 2, two replicas must arrive at the last broker.
 func (m *model) forcedArrivals(t *topic, before, after []int32) (n int) {
-	// For each marginal skew, lastArrivals counts the brokers that receive their last replica at that
-	// skew. Each broker that gives up a replica at the same skew could keep it instead, and so
-	// cancels one arrival.
+	// The marginal skew is how much unevenness one more replica adds on a broker. For each such skew, lastArrivals
+	// counts the brokers whose last new replica adds that much. A broker that gives up a replica with the same skew
+	// could keep it instead, and so cancels one arrival.
 	lastArrivals := map[int64]int{}
 	for _, b := range t.Eligible {
 		switch {

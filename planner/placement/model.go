@@ -10,6 +10,9 @@ const none = -1
 //
 // A slot is the position of one replica of one partition. Slots are numbered across all partitions,
 // and the slots of a partition are next to each other.
+//
+// The solver has two stages. The first meets the rules of each topic, and the second balances the load of the brokers.
+// A domain is a rack or a site.
 type model struct {
 	*Problem
 	domains *Domains
@@ -86,7 +89,7 @@ type partition struct {
 	topic *topic
 	// brokers is the partition's part of model.brokerOf.
 	brokers []int16
-	// bounds has the bound of each domain. It is nil if neither stage can move the partition.
+	// bounds limits the number of replicas in each domain. It is nil if neither stage can move the partition.
 	bounds []Bound
 	// id is the index of the partition within its topic.
 	id        int32
@@ -203,8 +206,8 @@ func (m *model) addPartitions(t *topic) {
 		default:
 			m.addSlots(&p, int(p.RF))
 		}
-		someStageCanMoveIt := !untouched && (!p.fixed || p.Movable)
-		if someStageCanMoveIt {
+		rulesCanMoveIt, balanceCanMoveIt := !p.fixed, p.Movable
+		if !untouched && (rulesCanMoveIt || balanceCanMoveIt) {
 			p.bounds = m.reachableBounds(t, p.Partition, usualBounds)
 		}
 		m.partitions = append(m.partitions, p)
@@ -234,7 +237,7 @@ func (m *model) addFixedSlots(p *partition, list []int16) {
 // space up to date.
 func (m *model) assign(p *partition, i int, to int16) {
 	from := p.brokers[i]
-	p.brokers[i] = none
+	p.brokers[i] = none // The pair counts below must see only the other replicas.
 	if from != none {
 		m.replicas[from]--
 		m.shared.addBothWays(from, p.brokers, -1)

@@ -30,9 +30,9 @@ type Broker struct {
 	Alive bool
 	// Drains means that no replica can stay on the broker, except those in Partition.Stays.
 	Drains bool
-	// Restarts means that the broker is down, but can be in Topic.Eligible. Replicas are then placed as if it
-	// were up and in sync, except that it gets no new leadership. The caller must hold back the changes that
-	// need the broker.
+	// Restarts means that the broker is down but expected back, so it can be in Topic.Eligible. Replicas are placed
+	// as if the broker were up and in sync, except that it gets no new leadership. The caller must hold back the
+	// changes that need the broker.
 	Restarts bool
 	// Refills means that the broker must still fetch much of its data, for instance after a disk was replaced.
 	Refills bool
@@ -58,7 +58,7 @@ type Disk struct {
 	Free int64
 	// Released is space that becomes free later, when topics are deleted and moves in flight end.
 	Released int64
-	// Deleted is the part of Released that becomes free only after the plan's copies.
+	// Deleted is the part of Released that comes from deleted topics. It becomes free only after the plan's copies.
 	Deleted int64
 	// LogDirs has the free space of each usable log dir once the moves in flight have ended. It is nil if the
 	// broker has only one log dir.
@@ -186,9 +186,9 @@ type Partition struct {
 	Repair *schedule.Need
 }
 
-// IsDropped reports whether a broker's replica is lost and will not be rebuilt, because the
-// replication factor is lowered. The caller marks such a replica by listing it in Lost, but not in
-// Replicas. Its broker does not count for the spread over racks.
+// IsDropped reports whether a lost replica on a broker needs no replacement, because the replication factor is lowered.
+// The caller marks such a replica by listing it in Lost, but not in Replicas. The broker then does not count for the
+// spread over racks.
 func (p *Partition) IsDropped(broker int16) bool { return has(p.Lost, broker) && !p.wasOn(broker) }
 
 // Balance asks for an even load over the whole cluster.
@@ -200,8 +200,7 @@ type Balance struct {
 	// 0, balancing changes only leaders. math.MaxInt64 means no limit.
 	MaxCopy int64
 	// LacksTraffic means that the configuration asks for NetworkOut, but the traffic is unknown. An
-	// earlier plan may have known the traffic and ordered followers by it, which this plan should not
-	// undo.
+	// earlier plan may have ordered the followers by traffic. This plan should keep that order.
 	LacksTraffic bool
 }
 
@@ -257,7 +256,7 @@ type TopicSolution struct {
 	Spared []SparedDisk
 }
 
-// SparedDisk says that a copy goes to Receiver, because it would leave the disk of Broker much fuller than others.
+// SparedDisk says that a copy goes to Receiver instead of Broker, whose disk would become much fuller than others.
 type SparedDisk struct {
 	Partition        int32
 	Broker, Receiver int16

@@ -27,7 +27,7 @@ func (m *model) promoteLeaders() {
 	lists := make([]int16, len(m.brokerOf))
 	for i := range m.partitions {
 		p := &m.partitions[i]
-		p.appendOrdered(p.slotsIn(lists)[:0])
+		p.appendOrdered(p.slotsIn(lists)[:0]) // This fills the partition's part of lists in place.
 	}
 	m.promote(firstPlace, lists)
 }
@@ -36,7 +36,8 @@ func (m *model) promotesAny() bool {
 	return slices.ContainsFunc(m.Brokers, func(b Broker) bool { return b.Promoted })
 }
 
-// promote gives the Promoted brokers their share of firstPlace or secondPlace in the lists, which are indexed by slot.
+// promote gives the Promoted brokers their share of firstPlace or secondPlace in the replica lists.
+// The argument lists has the replica lists of all partitions, one after another. slotsIn returns one of them.
 func (m *model) promote(place int, lists []int16) {
 	if !m.promotesAny() {
 		return
@@ -52,7 +53,8 @@ func (m *model) promote(place int, lists []int16) {
 	}
 	// candidates has, for each Promoted broker, the partitions in which it could take the place.
 	candidates := make([][]*partition, len(m.Brokers))
-	for _, i := range permutation(len(m.partitions), 0) {
+	const seed = 0
+	for _, i := range permutation(len(m.partitions), seed) {
 		p := &m.partitions[i]
 		if len(p.brokers) <= place || p.leader == none {
 			continue
@@ -94,7 +96,7 @@ type promoter struct {
 	lists []int16
 	// share is the number of lists in which each broker should have the place. If three replicas of a list can take
 	// the place, each gets a third. surplus is the actual number minus the share. Both ignore topics with
-	// BalancesLeaders.
+	// BalancesLeaders, because the balance gives a Promoted broker its share of those.
 	share, surplus []float64
 	// sent is the outgoing traffic of the partitions in which each broker has the place, in bytes per second.
 	sent []float64
@@ -147,11 +149,12 @@ func (r *promoter) gain(p *partition, b int16) int64 {
 	return -r.skewChange(totals, r.countsOf(p), r.holder(p), b)
 }
 
-// ruleAsks reports whether the topic's own leader rules give the place to broker b. For a Passive topic, no
-// earlier step has applied these rules.
+// ruleAsks reports whether the topic's own leader rules give the place to broker b. This matters for a Passive
+// topic: its rules cause no changes by themselves, so no earlier step has applied them.
 func (r *promoter) ruleAsks(p *partition, b int16) bool {
 	evensTopic := r.place == firstPlace && p.topic.EvenLeaders && r.gain(p, b) > 0
-	return evensTopic || p.topic.rank(b) < p.topic.rank(r.holder(p))
+	isPreferredToHolder := p.topic.rank(b) < p.topic.rank(r.holder(p))
+	return evensTopic || isPreferredToHolder
 }
 
 // evensShares reports whether the place would go from a broker above its share to one below, without making the leaders
@@ -183,7 +186,8 @@ func (r *promoter) relievesHolder(p *partition, b int16) bool {
 // sends returns the bytes per second that the leader of a partition sends.
 func (p *partition) sends() float64 { return p.loadWith(len(p.brokers))[NetworkOut] }
 
-// evensTraffic reports whether two brokers send clearly more equal amounts if b takes a partition from its leader.
+// evensTraffic reports whether broker b, after taking over a partition, would still send clearly less than the
+// partition's leader sends now. Both amounts are relative to the brokers' weights.
 func (r *promoter) evensTraffic(p *partition, b int16) bool {
 	const clearlyLess = 0.95
 	from := r.holder(p)
@@ -258,8 +262,8 @@ func (r *promoter) handOver(partitions []*partition, b int16, isWanted func(*par
 // give moves broker b forward to the place.
 func (r *promoter) give(p *partition, b int16) {
 	list := p.slotsIn(r.lists)
-	if slices.Equal(list, p.Replicas) {
-		p.promotes = true
+	if isUnchanged := slices.Equal(list, p.Replicas); isUnchanged {
+		p.promotes = true // The promotion is the only reason why this list changes.
 	}
 	r.countHolder(p, -1)
 	moveForward(list, slices.Index(list, b), r.place)

@@ -10,8 +10,8 @@ import (
 // This file frees space on disks that cannot wait for the balance. The search of the second stage prefers a
 // few large copies, which free nothing for hours, and it does not run while a broker is down.
 
-// relieveDisks moves small replicas off each disk that lacks its Disk.NeededSoon. If the balance is paused, it
-// also relieves the disks that are nearly full. The copies count against Balance.MaxCopy.
+// relieveDisks moves small replicas off each disk with less free space than Disk.NeededSoon. If the balance is
+// paused, it also relieves the disks that are nearly full. The copies count against Balance.MaxCopy.
 func (m *model) relieveDisks(isPaused bool) {
 	if !slices.Contains(m.Balance.Measures, DiskUse) {
 		return
@@ -54,7 +54,7 @@ func (m *model) relieveDisks(isPaused bool) {
 // quickestToMove returns the items with data on a broker, the smallest first. Items that would free only a tiny part of
 // the lacking bytes come last, the largest first.
 func (b *balancer) quickestToMove(from int16, lacking int64) []*item {
-	const tinyPart = 200
+	const maxUsefulCopies = 200 // An item is tiny if this many of its size would not free enough.
 	var useful, tiny []*item
 	for i := range b.items {
 		it := &b.items[i]
@@ -62,7 +62,7 @@ func (b *balancer) quickestToMove(from int16, lacking int64) []*item {
 		if !staysOnBroker || it.bytes() == 0 {
 			continue
 		}
-		if it.bytes() < lacking/tinyPart {
+		if it.bytes() < lacking/maxUsefulCopies {
 			tiny = append(tiny, it)
 		} else {
 			useful = append(useful, it)

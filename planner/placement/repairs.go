@@ -37,13 +37,13 @@ func (m *model) repairsWithoutSpace() map[int][]int32 {
 	})
 	unrepaired := map[int][]int32{}
 	for _, p := range repairs {
-		kept := slices.Clone(p.brokers)
+		beforeRepair := slices.Clone(p.brokers)
 		f.complete(p)
 		// A full disk would stop far more partitions than one repair protects. Only an outage justifies
 		// using up the reserve.
 		mustKeepReserve := !p.Repair.Unwritable
 		if !trial.copiesFit(p, mustKeepReserve) {
-			trial.assignAll(p, kept)
+			trial.assignAll(p, beforeRepair)
 			unrepaired[p.topic.index] = append(unrepaired[p.topic.index], p.id)
 		}
 	}
@@ -69,6 +69,7 @@ func (m *model) copiesFit(p *partition, mustKeepReserve bool) bool {
 			return false
 		}
 		d := &m.disks[b]
+		// Deleted topics free their space only after the copies. freeAtEnd already counts this copy, so add it back.
 		freeBeforeCopy := d.freeAtEnd - d.Deleted + p.bytes()
 		if !logdirs.Fits(p.bytes(), freeBeforeCopy, m.Headroom) {
 			return true
@@ -77,7 +78,8 @@ func (m *model) copiesFit(p *partition, mustKeepReserve bool) bool {
 		if d.dirs != nil && !d.dirs.fits(0, m.Headroom) {
 			return true
 		}
-		return mustKeepReserve && d.freeAtEnd < d.Capacity/100*peakReservePercent
+		reserve := d.Capacity / 100 * peakReservePercent
+		return mustKeepReserve && d.freeAtEnd < reserve
 	}
 	return p.bytes() == 0 || !slices.ContainsFunc(p.brokers, lacksSpace)
 }

@@ -60,6 +60,7 @@ func (m *model) rulesAllow(p *partition, from, toRack, toRank int16) bool {
 	if !m.boundsAllow(p, from, toRack) {
 		return false
 	}
+	// Either the new broker has the rank, or one of the replicas that stay has it.
 	return toRank <= p.neededRank || p.bestRank(from) <= p.neededRank
 }
 
@@ -124,12 +125,13 @@ func (t *Topic) Bounds(d *Domains, rf int16, brokersIn []int16) []Bound {
 		bounds := d.EvenBounds(rf, brokersIn)
 		for rack := range realRacks {
 			if brokersIn[rack] == 0 {
+				// A rack without usable brokers takes no part in the spread, so it has no minimum.
 				bounds[rack] = Bound{Max: rf}
 			}
 		}
 		return bounds
 	case SpreadDistinct:
-		bounds := d.EvenBounds(rf, brokersIn)
+		bounds := d.EvenBounds(rf, brokersIn) // The spread over sites stays even.
 		for rack := range realRacks {
 			bounds[rack] = Bound{Max: 1}
 		}
@@ -154,6 +156,7 @@ func (t *Topic) Bounds(d *Domains, rf int16, brokersIn []int16) []Bound {
 // broker could make a valid placement invalid.
 func (m *model) boundsOf(t *topic, p *Partition) (bounds []Bound, brokersIn []int16) {
 	brokersIn = slices.Clone(t.eligibleIn)
+	// An urgent partition cannot wait for a broker that restarts.
 	if p.Urgent {
 		for _, b := range t.restarting {
 			m.domains.Add(brokersIn, m.rackOf[b], -1)
@@ -164,8 +167,8 @@ func (m *model) boundsOf(t *topic, p *Partition) (bounds []Bound, brokersIn []in
 			m.domains.Add(brokersIn, m.rackOf[b], 1)
 		}
 	}
-	// A broker whose replica is lost cannot be used. If that replica is dropped, the broker is subtracted before the
-	// bounds are computed.
+	// A broker whose replica is lost cannot be used. A lost replica is dropped if a lower replication factor makes it
+	// unnecessary. Its broker must not count for the spread, so it is subtracted before the bounds are computed.
 	for _, b := range p.Lost {
 		if t.isEligibleFor(p, b) && p.IsDropped(b) {
 			m.domains.Add(brokersIn, m.rackOf[b], -1)
@@ -311,7 +314,7 @@ func (m *model) admitsRequiredLeader(t *topic, p *Partition, bounds []Bound) boo
 	for b := range int16(len(m.Brokers)) {
 		canGet := t.isEligibleFor(p, b) && !has(p.Lost, b)
 		canKeep := p.wasOn(b) && m.isExempt(p, b)
-		canLead := (canGet || canKeep) && t.rank(b) < t.LeaderRanks
+		canLead := (canGet || canKeep) && t.rank(b) < t.LeaderRanks // Unnamed brokers have the rank LeaderRanks.
 		if canLead && m.domains.fitsOneMore(bounds, int(p.RF), noReplicas, m.rackOf[b]) {
 			return true
 		}

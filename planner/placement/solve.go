@@ -100,6 +100,7 @@ func (s *TopicSolution) add(p *partition, list []int16) {
 		s.Promoted = append(s.Promoted, p.id)
 		return
 	}
+	// keepsList ignores the order of the followers, which can still change for a more even load after a failure.
 	onlyReordered := !p.pinned && p.keepsList() && !slices.Equal(list, p.Replicas)
 	changedForBalance := p.balanced && !p.keepsList()
 	if !onlyReordered && !changedForBalance {

@@ -56,7 +56,7 @@ func (d *disk) chargeLogDirs(p *Partition, b int16, bytes int64) {
 
 // fits reports whether a further copy fits on the disk, even if it starts after all other copies.
 func (d *disk) fits(size int64, headroom float64) bool {
-	freeAfterCopies := d.freeAtEnd - d.Deleted
+	freeAfterCopies := d.freeAtEnd - d.Deleted // Deleted topics free their space only after the copies.
 	if !logdirs.Fits(size, freeAfterCopies, headroom) {
 		return false
 	}
@@ -83,7 +83,7 @@ func (k *packing) charge(p *Partition, b int16, bytes int64) {
 	k.isPacked = false
 	i := slices.IndexFunc(p.LogDirs, func(r ReplicaDir) bool { return r.Broker == b })
 	if isPresent := i >= 0; isPresent {
-		if dir := p.LogDirs[i].Dir; dir != none {
+		if dir := p.LogDirs[i].Dir; dir != none { // With none, copies cannot count on the space of this replica.
 			k.free[dir] -= bytes
 		}
 		return
@@ -248,7 +248,7 @@ func (m *model) pressureWith(p *partition, b int16, when moment) pressure {
 	if d.Disk == nil || p.bytes() == 0 {
 		return d.pressureAtEnd(0)
 	}
-	const noHeadroom = 1
+	const noHeadroom = 1 // Headroom is a multiple of the size of the copy.
 	switch {
 	case !d.fits(p.bytes(), m.Headroom):
 		return full
@@ -264,7 +264,7 @@ func (m *model) pressureWith(p *partition, b int16, when moment) pressure {
 //
 //   - A replica that returns to its old broker needs no copy, so it only has to fit.
 //   - A copy must fit, and its target must not end with a higher pressure than its source has.
-//   - If the replica could stay where it is, its target must also keep state.MinFree.
+//   - If the replica was on its source before the plan, it could stay there. Its target must then keep state.MinFree.
 func (m *model) hasSpace(p *partition, from, to int16, when moment) bool {
 	if p.wasOn(to) {
 		return m.disks[to].pressureAtEnd(p.bytes()) < full
@@ -291,6 +291,7 @@ func (m *model) brokersWithoutSpace(t *topic) []int16 {
 	}
 	counts := make([]int32, len(m.Brokers))
 	t.countReplicas(counts)
+	// skewOfLast is how much a broker's last replica adds to the topic's unevenness.
 	skewOfLast := func(b int16) int64 { return m.marginalTopicSkew(t.replicaTotals, b, counts[b]-1) }
 	mostLoaded := slices.MaxFunc(t.Eligible, func(a, b int16) int { return cmp.Compare(skewOfLast(a), skewOfLast(b)) })
 	var out []int16

@@ -7,6 +7,9 @@ import (
 // spreader spreads the replicas of a topic evenly over its brokers. It works on one topic at a
 // time, and implements flowNetwork (see flow.go) with slots as the units. Unless the topic has
 // EvenReplicas, it moves only replicas that must be copied or created anyway.
+//
+// A slot is one replica of one partition. The nodes of the flow are brokers, and an arc is the move of a slot between
+// two of them. The head of a queue is the cheapest slot that a broker can give to a group of brokers.
 type spreader struct {
 	*model
 	flow  *flow
@@ -57,9 +60,9 @@ func (s *spreader) spread(t *topic) bool {
 		return false
 	}
 	s.prepare(t)
-	isSimple := len(s.displaced) == 0 && s.hasOneReplicaPerRack(t)
+	onlyMovesWithinRacks := len(s.displaced) == 0 && s.hasOneReplicaPerRack(t)
 	byMoves := s.moveGreedily()
-	if isSimple && !t.lackedSpace {
+	if onlyMovesWithinRacks && !t.lackedSpace {
 		// Any broker of a rack can take any replica in that rack, so the greedy result is already
 		// optimal.
 		return byMoves
@@ -116,7 +119,8 @@ func (m *model) hasOneReplicaPerRack(t *topic) bool {
 			return false
 		}
 	}
-	return t.ranks == nil
+	hasLeaderPreference := t.ranks != nil
+	return !hasLeaderPreference
 }
 
 // prepare sets up the costs and the queues for a topic.
@@ -160,10 +164,10 @@ func (s *spreader) prepare(t *topic) {
 // required.
 func (p *partition) rankToKeep() int16 {
 	switch t := p.topic; {
-	case t.ranks == nil:
+	case t.ranks == nil: // The topic has no leader preference.
 		return anyRank
 	case !t.mustBeEven:
-		return p.bestRank(none)
+		return p.bestRank(none) // This is the best rank among all of its brokers.
 	case t.LeaderRequired:
 		return t.LeaderRanks - 1 // This is the worst rank that the preference names.
 	}
@@ -218,7 +222,8 @@ func (s *spreader) move(slot int32, to int16) {
 	s.ofTopic[to]++
 	s.updateCosts(from)
 	s.updateCosts(to)
-	if s.rackOf[from] != s.rackOf[to] || s.topic.ranks != nil {
+	hasLeaderPreference := s.topic.ranks != nil
+	if s.rackOf[from] != s.rackOf[to] || hasLeaderPreference {
 		// The partition's other replicas may now be allowed in other groups, so they are queued again
 		// too.
 		s.enqueueAll(p)
@@ -244,7 +249,8 @@ func (s *spreader) isLegal(slot int32) bool {
 			return false
 		}
 	}
-	return p.bestRank(none) <= p.neededRank
+	keepsSuitableLeader := p.bestRank(none) <= p.neededRank // A lower rank is better.
+	return keepsSuitableLeader
 }
 
 // relaxArcs offers each broker the cheapest replica that it can take, as an arc of the flow. Most
@@ -306,6 +312,7 @@ func (s *spreader) findSources(g int) (all []int16, cheapest int16) {
 // relaxArcsTo is the slow path of relaxArcs, for a broker that cannot take its group's cheapest
 // replica. From each of the sources, it offers the cheapest replica that this broker can take.
 func (s *spreader) relaxArcsTo(g int, sources []int16, to int16) {
+	// Pressure grades how full a disk is. If even the smallest partition causes too much, the source can give nothing.
 	leastPressure := s.pressureWith(s.smallest, to, s.fitsAt())
 	for _, from := range sources {
 		if !s.disks[from].canGiveTo(leastPressure) {

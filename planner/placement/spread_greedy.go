@@ -58,16 +58,20 @@ type groupMove struct {
 // sourcesFor returns the brokers that have a replica that could move to a group.
 func (s *spreader) sourcesFor(g int) (out []int16) {
 	for _, b := range s.flow.nodes {
-		if len(s.queue(g, b).entries) > 0 {
+		if s.isSourceFor(g, b) {
 			out = append(out, b)
 		}
 	}
 	return out
 }
 
+// isSourceFor reports whether broker b has a replica that could move to group g.
+func (s *spreader) isSourceFor(g int, b int16) bool { return len(s.queue(g, b).entries) > 0 }
+
 // affects reports whether a change of broker b's load can change the best move to group g.
 func (s *spreader) affects(b int16, g int) bool {
-	return s.rackOf[b] == s.topic.groups[g].rack || len(s.queue(g, b).entries) > 0
+	mayBeTarget := s.rackOf[b] == s.topic.groups[g].rack
+	return mayBeTarget || s.isSourceFor(g, b)
 }
 
 // bestMoveTo returns the best move to group g. Its source is the broker that gains most by giving
@@ -97,12 +101,13 @@ func (s *spreader) emptiestTarget(g int, c *candidate) int16 {
 	p := s.partitionAt(c.slot)
 	best := int16(none)
 	least := &c.gain // A target must cost less than the source gains.
+	// The start in the list depends on the replica, so that ties do not always go to the same broker.
 	for _, brokers := range rotated(s.topic.groups[g].brokers, c.slot) {
 		for _, b := range brokers {
-			next := &s.flow.nextUnit[b]
-			if next.less(least) && s.accepts(p, s.brokerOf[c.slot], b) {
+			costOnBroker := &s.flow.nextUnit[b]
+			if costOnBroker.less(least) && s.accepts(p, s.brokerOf[c.slot], b) {
 				best = b
-				least = next
+				least = costOnBroker
 			}
 		}
 	}

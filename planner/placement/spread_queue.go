@@ -51,7 +51,8 @@ func (s *spreader) enqueueAll(p *partition) {
 // enqueue queues a replica for the groups that it can go to, if it can move at all.
 func (s *spreader) enqueue(p *partition, slot int32) {
 	b := s.brokerOf[slot]
-	mustStay := !s.topic.mustBeEven && p.wasOn(b)
+	needsExtraCopy := p.wasOn(b) // A replica that is new on b must be copied or created anyway.
+	mustStay := needsExtraCopy && !s.topic.mustBeEven
 	if mustStay || !p.allows(b) {
 		return
 	}
@@ -93,7 +94,7 @@ func (s *spreader) head(g int, from int16) *candidate {
 }
 
 // findHead drops the outdated entries at the front of a queue. It then caches the cheapest entry
-// that the flow has not blocked.
+// that is not blocked. The flow blocks a replica that was part of a chain of moves that broke a rule.
 func (s *spreader) findHead(g int, from int16) {
 	q := s.queue(g, from)
 	for len(q.entries) > 0 && !s.canGive(g, from, q.entries[0].slot) {
@@ -109,21 +110,22 @@ func (s *spreader) findHead(g int, from int16) {
 	}
 	if q.head.slot != none {
 		q.head.cost = s.partitionAt(q.head.slot).moveCost(from)
-		q.head.gain = s.flow.lastUnit[from].minus(&q.head.cost)
+		savedByBroker := &s.flow.lastUnit[from]
+		q.head.gain = savedByBroker.minus(&q.head.cost)
 	}
 }
 
-// scanQueue returns the cheapest slot of a queue that the flow has not blocked, or none. If the last
-// argument names a target broker, that broker must also accept the replica. scanQueue reads the whole
-// queue, but is seldom needed.
-func (s *spreader) scanQueue(g int, from, to int16) int32 {
+// scanQueue returns the cheapest slot of a queue that the flow has not blocked, or none. The target
+// broker must also accept the replica, unless target is none. scanQueue reads the whole queue,
+// but is seldom needed.
+func (s *spreader) scanQueue(g int, from, target int16) int32 {
 	best := entry{slot: none}
 	for _, e := range s.queue(g, from).entries {
 		isCheaper := best.slot == none || e.key < best.key
 		if !isCheaper || s.flow.blocked[e.slot] || !s.canGive(g, from, e.slot) {
 			continue
 		}
-		if to == none || s.accepts(s.partitionAt(e.slot), from, to) {
+		if target == none || s.accepts(s.partitionAt(e.slot), from, target) {
 			best = e
 		}
 	}

@@ -65,7 +65,7 @@ func ChangedACLs(changes []AccessChange) (grants, revocations []state.ACL) {
 func checkAccess(changes []AccessChange) error {
 	for _, c := range changes {
 		for _, acl := range slices.Concat(c.Grants, c.Revocations) {
-			isDenialOfTeam := acl.Deny && c.Team != ""
+			isDenialOfTeam := acl.Deny && c.Team != "" // A team cannot declare DENY rules.
 			if acl.Principal != c.Principal || !config.CanDeclare(acl) || isDenialOfTeam {
 				const format = "the plan was edited: it has an ACL that a block of principal %q cannot have"
 				return fmt.Errorf(format, c.Principal)
@@ -90,7 +90,7 @@ func (c ACLChange) Needs(first ACLChange) bool {
 	var needs bool
 	switch {
 	case c.Revokes && !first.Revokes:
-		needs = c.ACL.Deny == first.ACL.Deny // An ACL stays until the one that replaces it exists.
+		needs = c.ACL.Deny == first.ACL.Deny // An ACL stays until its replacement exists: ALLOW for ALLOW, DENY for DENY.
 	case c.Revokes && first.Revokes:
 		needs = c.ACL.Deny && !first.ACL.Deny // A DENY stays until the ALLOW that it limits is revoked.
 	case !c.Revokes && !first.Revokes:
@@ -139,7 +139,8 @@ func (o *stepBuilder) addRevocations(changes []AccessChange) {
 	var waitsFor []int
 	for _, s := range o.steps {
 		isQuick := slices.Contains([]Kind{CreateTopic, SetConfig, AddPartitions, DeleteTopic}, s.Kind)
-		if s.Kind == Grant || (isQuick && len(s.WaitsFor) == 0) {
+		startsAtOnce := len(s.WaitsFor) == 0 // Otherwise even a quick step could be waiting for a copy.
+		if s.Kind == Grant || (isQuick && startsAtOnce) {
 			waitsFor = append(waitsFor, s.ID)
 		}
 	}
@@ -176,7 +177,7 @@ func (o *stepBuilder) stepsOf(kind Kind) (steps []Step) {
 func aclStep(kind Kind, g config.Grantee, acls []state.ACL, earlier []Step) Step {
 	s := Step{Kind: kind, Address: AccessAddress(g), ACLs: acls}
 	for i := range earlier {
-		other := earlier[i].ACLs[0].Principal
+		other := earlier[i].ACLs[0].Principal // All ACLs of a step have the same principal.
 		if other == g.Principal || other == state.AnyUser || g.Principal == state.AnyUser {
 			s.need(earlier[i].ID)
 		}

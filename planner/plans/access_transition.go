@@ -67,7 +67,8 @@ func NewAccessTransition(p *Plan, live *state.Snapshot) *AccessTransition {
 		if r.Kind == state.OnTopic && live.Topic(r.Name) != nil {
 			t.showsUnprotected = true
 		}
-		if !t.SeemsOpen && r.Name != p.Journal.Topic {
+		isJournal := r.Name == p.Journal.Topic // Its records come from ballast, and say nothing about other clients.
+		if !t.SeemsOpen && !isJournal {
 			t.SeemsOpen = hasClients(live, r)
 		}
 	}
@@ -122,14 +123,14 @@ func (t *AccessTransition) lostRights(
 	before, after, changed := t.Before.On(r), t.After.On(r), t.changed.On(r)
 	hosts := lists.Map(slices.Concat(before, after), func(acl state.ACL) string { return acl.Host })
 	for _, host := range lists.SortedUnique(append(hosts, state.Wildcard)) {
-		certain := certainFor(host, after)
+		certainAfter := certainFor(host, after)
 		for _, op := range operations {
 			try := state.Attempt{Principal: principal, Host: host, Operation: op}
-			was, will := before.Decide(try), certain.Decide(try)
-			if was == state.Denied || will == state.Allowed {
+			decisionBefore, decisionAfter := before.Decide(try), certainAfter.Decide(try)
+			if decisionBefore == state.Denied || decisionAfter == state.Allowed {
 				continue
 			}
-			endsOpenAccess := was == state.Unprotected && isOpen
+			endsOpenAccess := decisionBefore == state.Unprotected && isOpen
 			for _, acl := range changed {
 				isNew := slices.Contains(after, acl)
 				addsDeny, revokesAllow := acl.Deny && isNew, !acl.Deny && !isNew
@@ -154,8 +155,10 @@ func certainFor(host string, acls state.ResourceACLs) state.ResourceACLs {
 // sentence describes the loss for somebody, such as "ballast". It has no final full stop.
 func (l lostRight) sentence(who string) string {
 	right := state.ACL{Resource: l.resource, Operation: l.Operation, Host: l.Host}
+	// An ACL that does not match the attempt can remove the right only by being the first ACL of the resource.
+	endsOpenAccess := !l.cause.Matches(l.Attempt)
 	switch {
-	case !l.cause.Matches(l.Attempt):
+	case endsOpenAccess:
 		return fmt.Sprintf("Once %s has its first ACL, %s loses %s", l.resource.Words(), who, right)
 	case l.cause.Deny:
 		return fmt.Sprintf("With %s for %q, %s loses %s", l.cause, l.cause.Principal, who, right)

@@ -134,8 +134,8 @@ type Assignment struct {
 	// that one no longer has enough space.
 	LogDirs state.ReplicaDirs `json:"log_dirs,omitempty"`
 	Reasons []Reason          `json:"reasons"`
-	// Causes says which declarations other than the topic's ask for the change. It has one address per copy
-	// that a broker block or the balance block causes. The topic's own block causes all other copies. If
+	// Causes has the addresses of the broker blocks or the balance block that ask for the change. A block appears
+	// once for each copy that it causes. The topic's own block causes all other copies, and is not listed. If
 	// nothing is copied, Causes has at most one address.
 	Causes []Address `json:"causes,omitempty"`
 	// Interim is Before in another order, with an in-sync replica first. It is set if the leader must change at once,
@@ -148,8 +148,8 @@ type Assignment struct {
 	// partition refuses writes, and only some of the copies are needed to restore them. For [1 2 3] -> [1 4 5], it
 	// can be [1 4 3]. Broker 3 stays for now, so the replication factor is kept if the run ends between the stages.
 	FirstStage []state.BrokerID `json:"first_stage,omitempty"`
-	// Origin has the replicas from before ballast's own running move. It is set if apply cancels that move
-	// (Origin -> Before) instead of waiting for it. The new move is then Origin -> After.
+	// Origin is set if apply cancels a running move of ballast instead of waiting for it. That move goes from Origin
+	// to Before, so the cancel returns the partition to Origin. The new move is then Origin -> After.
 	Origin []state.BrokerID `json:"origin,omitempty"`
 	// Retargets is true if apply submits After while its own move to Before still runs. Copied data is then kept.
 	Retargets bool `json:"retargets,omitempty"`
@@ -191,7 +191,7 @@ func (a *Assignment) Copies() int {
 }
 
 // EndsDemotion reports whether the assignment only gives a broker with leaders = true its share of leaders.
-// That is never drift.
+// Such a promotion undoes an earlier demotion, and is never drift.
 func (a *Assignment) EndsDemotion() bool { return slices.Contains(a.Reasons, ReasonPromotion) }
 
 // StartsFrom returns the replicas that the partition has when its move starts.

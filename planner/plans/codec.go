@@ -57,7 +57,7 @@ func decode(r io.Reader) (*Plan, error) {
 	dec := json.NewDecoder(bytes.NewReader(src))
 	dec.DisallowUnknownFields()
 	p := &Plan{}
-	// A plan of another version can have unknown fields. Decode still fills in the format and
+	// A plan of another version can have unknown fields. dec.Decode still fills in the format and
 	// the version then, so the cases below check those before they report err.
 	err = dec.Decode(p)
 	var syntax *json.SyntaxError
@@ -166,15 +166,16 @@ func Digest(p *Plan) string {
 	_ = enc.Encode([]any{p.Apply, p.Journal.Backend, p.Journal.Topic})
 	// The changes of topics are most of a large plan. They are encoded in parallel, and hashed in
 	// order.
-	var texts [64]bytes.Buffer
-	for batch := range slices.Chunk(p.Changes, len(texts)) {
+	const batchSize = 64
+	var texts [batchSize]bytes.Buffer
+	for batch := range slices.Chunk(p.Changes, batchSize) {
 		lists.InParallel(len(batch), func(i int) { _ = json.NewEncoder(&texts[i]).Encode(withoutExplanations(batch[i])) })
 		for i := range batch {
 			_, _ = texts[i].WriteTo(h)
 		}
 	}
-	for _, hold := range p.TemporaryMinISRs {
-		_ = enc.Encode([]any{hold.Topic, hold.Value})
+	for _, minISR := range p.TemporaryMinISRs {
+		_ = enc.Encode([]any{minISR.Topic, minISR.Value})
 	}
 	for _, m := range p.LogDirMoves {
 		m.Bytes = nil
@@ -208,7 +209,7 @@ func withoutExplanations(c Change) Change {
 	for i := range c.Config {
 		k := &c.Config[i]
 		k.Pins = false
-		// The digest covers Loss, but not its wording.
+		// DataLoss is only the wording of the field Loss, which stays in the digest.
 		k.DataLoss = ""
 	}
 	c.Assignments = slices.Clone(c.Assignments)

@@ -32,7 +32,8 @@ func splitConfigs(changes []ConfigChange, reclaimFirst bool) (early, late []Step
 		case c.Name == state.UncleanElection:
 			// The change loses data only if partitions are offline. It must then come first,
 			// because those partitions cannot move until they have a leader.
-			afterMoves = strings.EqualFold(after, "true") && !c.LosesData()
+			hasOfflinePartitions := c.LosesData()
+			afterMoves = strings.EqualFold(after, "true") && !hasOfflinePartitions
 		}
 		if afterMoves {
 			late = append(late, c.Step())

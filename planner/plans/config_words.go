@@ -73,10 +73,11 @@ func (c *ConfigChange) DescribeDrift() string {
 		return state.QuoteValue(value)
 	}
 	live := words(c.Before)
+	removesOverride := c.AfterSource != state.SourceTopic
 	switch {
 	case c.Pins:
 		return fmt.Sprintf("%s is %s only by inheritance, but your files set it on the topic", c.Name, live)
-	case c.AfterSource != state.SourceTopic:
+	case removesOverride:
 		return fmt.Sprintf("%s is set to %s, but not declared", c.Name, live)
 	}
 	return fmt.Sprintf("%s is %s, declared %s", c.Name, live, words(c.After))

@@ -105,5 +105,6 @@ func UnconsentedLosses(c *Change, live *state.Snapshot) []string {
 // isAppliedTo reports whether a topic is known to have the override that the change leads to.
 func (c *ConfigChange) isAppliedTo(topic *state.Topic) bool {
 	_, after := c.Step().Own()
-	return topic.Config != nil && ConfigKey(topic.Name, c.Name).Same(Override(topic, c.Name), after)
+	areConfigsKnown := topic.Config != nil
+	return areConfigsKnown && ConfigKey(topic.Name, c.Name).Same(Override(topic, c.Name), after)
 }

@@ -55,30 +55,31 @@ func (c *Change) checkAssignments() error {
 		return nil
 	}
 	previous := int32(-1)
-	// next is the number that the next new partition must have.
-	next := count.Before
+	nextNewPartition := count.Before
 	for _, a := range c.Assignments {
 		isNew := len(a.Before) == 0
+		demotesLeaderFirst, cancelsRunningMove := a.Interim != nil, a.Origin != nil
 		switch {
 		case a.Partition <= previous:
 			return fmt.Errorf("partition %d is out of order", a.Partition)
 		case len(a.After) == 0:
 			return fmt.Errorf("partition %d has no replicas", a.Partition)
-		case a.Interim != nil && (isNew || !isReordering(a.Interim, a.Before)):
+		case demotesLeaderFirst && (isNew || !isReordering(a.Interim, a.Before)):
 			return fmt.Errorf("the demotion of partition %d changes its replicas", a.Partition)
 		case a.FirstStage != nil && !a.isPartWay(a.FirstStage):
 			return fmt.Errorf("the first stage of partition %d is not a part of its move", a.Partition)
-		case a.Origin != nil && (isNew || state.SameSet(a.Before, a.After)):
+		case cancelsRunningMove && (isNew || state.SameSet(a.Before, a.After)):
 			return fmt.Errorf("partition %d cancels a move without replacing it", a.Partition)
-		case isNew && int(a.Partition) != next, !isNew && c.Action != Update:
+		case isNew && int(a.Partition) != nextNewPartition,
+			!isNew && c.Action != Update: // Only an update can assign a partition that already exists.
 			return fmt.Errorf("partition %d does not match its number of partitions", a.Partition)
 		}
 		if isNew {
-			next++
+			nextNewPartition++
 		}
 		previous = a.Partition
 	}
-	if c.Action != Delete && next != count.After {
+	if c.Action != Delete && nextNewPartition != count.After {
 		return errors.New("its new partitions do not match its number of partitions")
 	}
 	return nil
@@ -102,7 +103,7 @@ func (a *Assignment) isPartWay(list []state.BrokerID) bool {
 }
 
 // checkLosses checks that a config change has a description of lost records if and only if it loses
-// records. Readers see the description, but consent and the digest use Loss.
+// records. People read the description in DataLoss, but consent and the digest use the field Loss.
 func (c *Change) checkLosses() error {
 	for i := range c.Config {
 		if k := &c.Config[i]; k.LosesData() != (k.DataLoss != "") {

@@ -53,6 +53,7 @@ func (t ConfigTransition) Loss(key string) RecordLoss {
 	case state.CleanupPolicy:
 		return t.lostToNewPolicy()
 	case state.RemoteStorage:
+		// The method Is returns false for an unknown value. So !Is(key, false) means on or unknown.
 		mayTurnOff := !t.Before.Is(key, false) && !t.After.Is(key, true)
 		if mayTurnOff {
 			return RecordLoss{{Rule: LossOfTieredStorage}}
@@ -78,7 +79,8 @@ func CanDeleteRecords(key string) bool {
 // limit has an effect only under the given cleanup policy. If the topic gets that policy only with this
 // change, lostToNewPolicy reports the loss instead.
 func (t ConfigTransition) lostToLowerLimit(key, policy string) RecordLoss {
-	if !t.Before.MayHave(state.CleanupPolicy, policy) || !t.After.MayHave(state.CleanupPolicy, policy) {
+	mayKeepPolicy := t.Before.MayHave(state.CleanupPolicy, policy) && t.After.MayHave(state.CleanupPolicy, policy)
+	if !mayKeepPolicy {
 		return nil
 	}
 	// An unknown value is "", which ParseLimit takes as no limit.
@@ -118,21 +120,21 @@ func (t ConfigTransition) beyondLimit(key string, from int64) RecordLoss {
 // lostToNewPolicy returns the records that are lost because cleanup.policy gains "delete" or
 // "compact".
 func (t ConfigTransition) lostToNewPolicy() (loss RecordLoss) {
-	gains := func(policy string) bool {
+	mayGain := func(policy string) bool {
 		return !t.Before.Has(state.CleanupPolicy, policy) && t.After.MayHave(state.CleanupPolicy, policy)
 	}
 	_, isKnown := t.After(state.CleanupPolicy)
-	if !isKnown && (gains("compact") || gains("delete")) {
+	if !isKnown && (mayGain("compact") || mayGain("delete")) {
 		return RecordLoss{{Rule: LossUnknown}}
 	}
-	if gains("delete") {
+	if mayGain("delete") {
 		// Retention had no effect without "delete".
 		loss = append(t.beyondLimit(state.RetentionMs, noLimit), t.beyondLimit(state.RetentionBytes, noLimit)...)
 		for i := range loss {
-			loss[i].EvenLatest = true
+			loss[i].EvenLatest = true // Unlike compaction, retention also deletes the latest record of a key.
 		}
 	}
-	if gains("compact") {
+	if mayGain("compact") {
 		loss = append(loss, LostRecords{Rule: LossByCompaction})
 	}
 	return loss

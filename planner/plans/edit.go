@@ -85,7 +85,7 @@ func (k Key) Compare(other Key) int {
 type Edit struct {
 	Key
 	// Before and After are the values in effect, as policies see them. For a topic's config they can be inherited or
-	// Unknown. To compare an edit with a cluster, use Own.
+	// Unknown. To compare an edit with a cluster, use [Edit.Own], which leaves out inherited values.
 	Before, After string
 	// Causes has the addresses of the declarations that ask for the edit, and is never empty. If the
 	// edit copies replicas, Causes[i] is the cause of copy i. Further causes can follow.
@@ -243,7 +243,8 @@ func (e Edit) withConfig(k *ConfigChange) Edit {
 func (a *Assignment) edits(e Edit, yield func(Edit) bool) bool {
 	partition := strconv.Itoa(int(a.Partition))
 	e.Assignment = a
-	// e.Causes lists the topic once. Sharing that list saves an allocation.
+	// Each copy needs an entry in Causes. So far e.Causes has one entry, the topic. If that is enough, keeping the
+	// list saves an allocation.
 	needsOwnCauses := len(a.Causes) > 0 || a.Copies() > 1
 	if needsOwnCauses {
 		e.Causes = a.chargedTo(e.Address)
@@ -263,8 +264,9 @@ func (a *Assignment) edits(e Edit, yield func(Edit) bool) bool {
 	if len(a.Before) == 0 {
 		return true // A new partition has no leader to change.
 	}
-	keepsLeader := !onlyElects && a.LeaderBefore == a.After[0]
-	if keepsLeader {
+	// An assignment that only elects has yielded nothing so far. It always gets an edit of its leader.
+	keepsLeader := a.LeaderBefore == a.After[0]
+	if keepsLeader && !onlyElects {
 		return true
 	}
 	leader := Absent
@@ -301,7 +303,7 @@ func (m *LogDirMove) edit() Edit {
 func (b *Broker) cordonEdit() Edit {
 	address := BrokerAddress(b.ID)
 	e := Edit{Key: Key{Address: address}, Causes: []Address{address}, Broker: b}
-	if *b.Cordons {
+	if addsCordon := *b.Cordons; addsCordon {
 		return e.with(FieldCordon, "", Absent, Present)
 	}
 	return e.with(FieldCordon, "", Present, Absent)

@@ -62,6 +62,8 @@ type FieldInfo struct {
 	// of two commits.
 	IsDerived bool
 
+	// canConflict is true if somebody could change the value in the cluster by hand. canMove is true if the field
+	// can change the replicas or leaders of existing partitions.
 	canConflict, canMove bool
 	// isNamedByItem is true if messages name a key by its item alone, such as "retention.ms".
 	isNamedByItem bool
@@ -93,10 +95,11 @@ var valueBlocks = lists.Map(state.ValueKinds, func(kind *state.ValueKind) string
 // TargetPrefixes returns how the addresses of -target begin, sorted. A prefix ends in a dot if a name follows,
 // as in "topic.". Otherwise it is the whole address, such as "balance".
 func TargetPrefixes() []string {
-	prefixes := []string{string(TeamAddress(""))}
+	teamPrefix := string(TeamAddress("")) // A team is a target, but has no field.
+	prefixes := []string{teamPrefix}
 	for _, info := range Fields {
 		for _, block := range info.Blocks {
-			if Address(block) == ThrottleKey.Address {
+			if isApplyBlock := Address(block) == ThrottleKey.Address; isApplyBlock {
 				continue // The apply block causes no change.
 			}
 			kind := state.ValueKindOf(block)

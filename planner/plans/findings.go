@@ -49,8 +49,11 @@ func (c *Change) addRisks(d diag.Diagnostic, isIgnored bool) {
 // recordIgnored keeps the code of a warning that is turned off, for policies.
 func (p *Plan) recordIgnored(d diag.Diagnostic) {
 	p.IgnoredWarnings = lists.SortedUnique(append(p.IgnoredWarnings, d.Code))
-	if p.InheritedChange(d.Topic) == nil {
-		return // If the topic has a Change of its own, the Risks there have the code.
+	// Policies usually find a topic's codes in the Risks of its Change. But a topic that inherits a changed default may
+	// have no Change, so its codes go into IgnoredByTopic.
+	inheritsChangedDefault := p.InheritedChange(d.Topic) != nil
+	if !inheritsChangedDefault {
+		return
 	}
 	if p.IgnoredByTopic == nil {
 		p.IgnoredByTopic = map[string][]string{}

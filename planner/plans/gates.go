@@ -22,7 +22,7 @@ var GatesBeforeMoves = []string{GateBrokersAlive, GateInSync, GateDiskSpace}
 // the facts to check every move.
 func (p *Plan) Gates() (gates []string) {
 	copies := p.Summary.ReplicasAdded > 0 || len(p.LogDirMoves) > 0
-	lacksFacts := p.Estimate.UnknownSizes > 0 ||
+	lacksDiskFacts := p.Estimate.UnknownSizes > 0 ||
 		slices.ContainsFunc(p.Diagnostics, func(d diag.Diagnostic) bool { return d.Code == "disk_unchecked" })
 	if copies {
 		gates = append(gates, GateBrokersAlive)
@@ -30,10 +30,11 @@ func (p *Plan) Gates() (gates []string) {
 	if p.MovesReplicasOrLeaders() && p.waitsForSync() {
 		gates = append(gates, GateInSync)
 	}
-	if copies && !lacksFacts {
+	if copies && !lacksDiskFacts {
 		gates = append(gates, GateDiskSpace)
 	}
-	if copies && p.Apply.BytesPerSecond > 0 && p.Apply.MaxWriteDelay > 0 {
+	isThrottled := p.Apply.BytesPerSecond > 0
+	if copies && isThrottled && p.Apply.MaxWriteDelay > 0 {
 		gates = append(gates, GateWriteDelay)
 	}
 	return gates

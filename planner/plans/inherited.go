@@ -57,7 +57,8 @@ func ValueChangesWithoutConsent(p *Plan) []ValueChange {
 // For "retention.ms", that is the edit of "log.retention.ms".
 func (c *ValueChange) InheritedAs(topicKey string) *ValueEdit {
 	for i := range c.Values {
-		if topic := c.Kind().Key(c.Values[i].Name).Topic; topic == topicKey && topic != "" {
+		inheritedAs := c.Kind().Key(c.Values[i].Name).Topic
+		if inheritedAs != "" && inheritedAs == topicKey {
 			return &c.Values[i]
 		}
 	}
@@ -76,7 +77,7 @@ func (c *ValueChange) FindInheritingTopics(s *state.Snapshot, topicChanges []Cha
 	}
 	inheritance := state.NewInheritance(s)
 	for _, t := range withHiddenTopics(s) {
-		var own Change
+		var own Change // It stays empty if the plan does not change the topic itself.
 		byName := func(c Change, name string) int { return strings.Compare(c.Topic, name) }
 		if i, found := slices.BinarySearchFunc(topicChanges, t.Name, byName); found {
 			own = topicChanges[i]
@@ -115,14 +116,15 @@ func (c *ValueChange) addInheritingTopic(t *state.Topic, own *Change, inheritanc
 	// inheritedEdit returns the edit of a config's default, or nil if there is none or the topic has an override.
 	inheritedEdit := func(key string) *ValueEdit {
 		isOverridden := t.Config[key].Source == state.SourceTopic
-		if k := own.Changed(key); k != nil {
-			isOverridden = k.AfterSource == state.SourceTopic
+		if planned := own.Changed(key); planned != nil {
+			isOverridden = planned.AfterSource == state.SourceTopic
 		}
 		if isOverridden {
 			return nil
 		}
 		return c.InheritedAs(key)
 	}
+	// The topic's own change comes first. So the configs after that change are the configs before the defaults change.
 	withOldDefaults := NewConfigTransition(t, own.Config, inheritance).After
 	transition := ConfigTransition{topic: t}
 	transition.Before = func(key string) (string, bool) {
@@ -147,10 +149,10 @@ func (c *ValueChange) addInheritingTopic(t *state.Topic, own *Change, inheritanc
 		return *v.After, true
 	}
 	for i := range c.Values {
-		key := c.Kind().Key(c.Values[i].Name).Topic
-		if v := inheritedEdit(key); v != nil {
+		topicKey := c.Kind().Key(c.Values[i].Name).Topic
+		if v := inheritedEdit(topicKey); v != nil {
 			v.Topics = append(v.Topics, t.Name)
-			v.addLoss(t.Name, transition.Loss(key))
+			v.addLoss(t.Name, transition.Loss(topicKey))
 		}
 	}
 }
@@ -192,7 +194,7 @@ func (c *ValueChange) UnconsentedLosses(live *state.Snapshot, topicChanges []Cha
 	return sentences
 }
 
-// showsLoss reports whether the edit lists a loss for the topic that includes the given loss.
+// showsLoss reports whether the edit already shows that the topic loses at least the given records.
 func (v *ValueEdit) showsLoss(topic string, loss RecordLoss) bool {
 	return slices.ContainsFunc(v.Losses, func(shown InheritedLoss) bool {
 		_, isListed := slices.BinarySearch(shown.Topics, topic)

@@ -33,7 +33,8 @@ func (p *Plan) LeftOut() []Address {
 			addresses = append(addresses, Address(d.LeftOut))
 		}
 	}
-	return Only(addresses...).Addresses
+	slices.Sort(addresses)
+	return slices.Compact(addresses)
 }
 
 // StopsPlan reports whether a diagnostic keeps its plan from being applied.

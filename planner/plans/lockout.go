@@ -12,6 +12,9 @@ import (
 )
 
 // This file finds out whether a change of ACLs takes a right from the brokers, or from ballast itself.
+//
+// A cluster is called open if it allows access by default (allow.everyone.if.no.acl.found=true). Everyone can then use
+// a resource until it gets its first ACL. Brokers do not show that setting, so ballast has to infer it.
 
 // ClusterLockout is the code for a change that can take ClusterAction from the brokers.
 const ClusterLockout = "cluster_lockout"
@@ -62,9 +65,11 @@ func (t *AccessTransition) firstClusterACLLockouts() (found []diag.Diagnostic) {
 	if !t.SeemsOpen || len(t.Before.On(state.WholeCluster)) > 0 {
 		return nil
 	}
-	after, own := t.After.On(state.WholeCluster), t.live.Access.Reader
+	after := t.After.On(state.WholeCluster)
+	ballastPrincipals := t.live.Access.Reader
+	canAlter := func(principal string) bool { return after.Allow(principal, state.OpAlter) }
 	servesBrokers := slices.ContainsFunc(after, func(acl state.ACL) bool { return acl.Operation == state.OpClusterAction })
-	servesBallast := slices.ContainsFunc(own, func(principal string) bool { return after.Allow(principal, state.OpAlter) })
+	servesBallast := slices.ContainsFunc(ballastPrincipals, canAlter)
 	grants, _ := ChangedACLs(t.plan.Access)
 	_, denials := SplitDenials(grants)
 	if servesBrokers && servesBallast && len(denials) == 0 {
@@ -151,8 +156,11 @@ func (t *AccessTransition) lostByBallast() (lost []lostRight) {
 		// A principal with an ACL for Alter on the cluster is probably not a super user, who would need no ACL. If such
 		// a principal can see a topic without ACLs, the cluster allows access by default.
 		isAdmin := t.Before.On(state.WholeCluster).Allow(principal, state.OpAlter)
-		isOpen := isAdmin && t.showsUnprotected && slices.Contains(t.live.Access.Reader, principal)
-		// If access is allowed by default and the cluster resource has no ACL, ballast may rely on that default.
+		tookSnapshot := slices.Contains(t.live.Access.Reader, principal)
+		seesTopicWithoutACL := tookSnapshot && t.showsUnprotected
+		isOpen := isAdmin && seesTopicWithoutACL
+		// SeemsOpen is weaker evidence: some clients use a resource without ACLs. If the cluster resource has no ACL
+		// either, ballast may rely on the default too.
 		mayRelyOnOpen := t.SeemsOpen && len(t.Before.On(state.WholeCluster)) == 0
 		// A super user loses nothing. So a loss counts only if something suggests that the principal depends on ACLs.
 		counts := func(l lostRight) bool {
@@ -208,11 +216,13 @@ func (t *AccessTransition) neededRights() map[state.Resource][]state.Operation {
 		slices.ContainsFunc(t.plan.Brokers, func(b Broker) bool { return b.Cordons != nil })
 	for _, c := range t.plan.Changes {
 		topic := state.Resource{Kind: state.OnTopic, Name: c.Topic}
+		// Apply throttles copies through the configs of both the topic and the brokers.
 		throttles := slices.ContainsFunc(c.Assignments, func(a Assignment) bool { return a.Copies() > 0 })
 		configuresBrokers = configuresBrokers || throttles
 		needIf(c.Action == Create, topic, state.OpCreate)
 		needIf(c.Action == Delete, topic, state.OpDelete)
-		needIf(c.Action == Update && c.Partitions != nil, topic, state.OpAlter)
+		addsPartitions := c.Action == Update && c.Partitions != nil
+		needIf(addsPartitions, topic, state.OpAlter)
 		needIf(c.Action == Update && (throttles || len(c.Config) > 0), topic, state.OpAlterConfigs)
 	}
 	needIf(configuresBrokers, state.WholeCluster, state.OpAlterConfigs)

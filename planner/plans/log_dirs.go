@@ -75,16 +75,17 @@ func (p *Plan) ClosesLogDir(id state.BrokerID, path string) bool {
 }
 
 // addLogDirMoves adds one step per broker and cause. Each step waits for the reassignments that
-// involve its broker, because those can free space, and would compete for the same disks.
+// involve its broker, because those can free space, and would compete for the same disks. With reclaim_first, it also
+// waits for the deletions of topics.
 func (o *stepBuilder) addLogDirMoves(moves []LogDirMove) {
 	if len(moves) == 0 {
 		return
 	}
-	reassigns := map[state.BrokerID][]int{}
-	for _, id := range o.reassigns {
-		for _, m := range o.step(id).Moves {
+	reassignStepsOf := map[state.BrokerID][]int{}
+	for _, stepID := range o.reassigns {
+		for _, m := range o.step(stepID).Moves {
 			for _, broker := range slices.Concat(m.Before, m.After) {
-				reassigns[broker] = append(reassigns[broker], id)
+				reassignStepsOf[broker] = append(reassignStepsOf[broker], stepID)
 			}
 		}
 	}
@@ -97,7 +98,7 @@ func (o *stepBuilder) addLogDirMoves(moves []LogDirMove) {
 		g := group{broker: m.Broker, cause: m.Cause}
 		if _, hasStep := stepIDs[g]; !hasStep {
 			step := Step{Kind: MoveLogDir, Address: m.Cause, Broker: &g.broker, Throttle: o.settings.BytesPerSecond}
-			stepIDs[g] = o.add(step, append(reassigns[m.Broker], o.lastDeletion)...)
+			stepIDs[g] = o.add(step, append(reassignStepsOf[m.Broker], o.lastDeletion)...)
 		}
 		step := o.step(stepIDs[g])
 		step.LogDirMoves = append(step.LogDirMoves, m)

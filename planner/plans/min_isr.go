@@ -37,12 +37,14 @@ func TemporaryMinISRFor(c *Change, s *state.Snapshot, minISR int) *TemporaryMinI
 	lowered := TemporaryMinISR{Topic: c.Topic, Value: minISR, Before: minISR}
 	for _, a := range c.Assignments {
 		exists := 0 <= a.Partition && int(a.Partition) < len(t.Partitions)
-		if len(a.Before) == 0 || !exists {
+		isNew := len(a.Before) == 0
+		if isNew || !exists {
 			continue
 		}
 		p := &t.Partitions[a.Partition]
 		replicas := p.Target()
-		mustStillCancel := a.Origin != nil && !state.SameSet(replicas, a.After)
+		replacesRunningMove := a.Origin != nil
+		mustStillCancel := replacesRunningMove && !state.SameSet(replicas, a.After)
 		if mustStillCancel {
 			// Apply cancels the running move first, so the new move starts from the old replicas.
 			replicas = state.Without(p.Replicas, p.Adding)

@@ -82,9 +82,10 @@ func topicUpdates(changes []Change, inFlight []InFlight) (out []*Change) {
 	return out
 }
 
-// add appends a step, and returns its id. The step waits for the steps with the given ids. Ids of 0 are ignored. If the
-// step submits a list with a broker whose cordon the plan removes, it needs that removal to succeed. A demotion only
-// waits for the removal.
+// add appends a step, and returns its id. The step waits for the steps with the given ids. Ids of 0 are ignored.
+//
+// Kafka refuses a replica list that names a cordoned broker. So if the plan removes that cordon, a step with such a
+// list runs only if the removal succeeds. A demotion is the exception: it runs even if the removal fails.
 func (o *stepBuilder) add(s Step, after ...int) int {
 	s.ID = len(o.steps) + 1
 	s.Address = cmp.Or(s.Address, TopicAddress(s.Topic))
@@ -147,16 +148,16 @@ func (s *Step) submitsListWith(id state.BrokerID) bool {
 // replica list that names a cordoned broker. So cordons are removed first, and are set after the demotions
 // that they would block. A drain does not wait for its broker's cordon to be set.
 func (o *stepBuilder) addCordonsAndDemotions(brokers []Broker, demotions []Step) {
-	var later []Step
+	var cordonsAfterDemotions []Step
 	for _, b := range brokers {
 		s := Step{Kind: Cordon, Address: BrokerAddress(b.ID), Broker: &b.ID, Cordon: b.Cordons}
 		switch {
 		case b.Cordons == nil:
 			continue
-		case !*b.Cordons:
+		case !*b.Cordons: // The step removes the cordon.
 			o.uncordons[b.ID] = o.add(s)
 		case len(demotions) > 0:
-			later = append(later, s)
+			cordonsAfterDemotions = append(cordonsAfterDemotions, s)
 		default:
 			o.add(s)
 		}
@@ -164,7 +165,7 @@ func (o *stepBuilder) addCordonsAndDemotions(brokers []Broker, demotions []Step)
 	for _, s := range demotions {
 		o.demotions[s.Topic] = o.add(s, slices.Collect(maps.Values(o.uncordons))...)
 	}
-	for _, cordon := range later {
+	for _, cordon := range cordonsAfterDemotions {
 		blocked := lists.Filter(demotions, func(s Step) bool { return s.Reorders(*cordon.Broker) })
 		o.add(cordon, lists.Map(blocked, func(s Step) int { return o.demotions[s.Topic] })...)
 	}
@@ -227,7 +228,8 @@ func (o *stepBuilder) addUpdate(c *Change, moving []*InFlight) {
 	var added, elections []Move
 	for i := range c.Assignments {
 		a := &c.Assignments[i]
-		if len(a.Before) == 0 {
+		isNewPartition := len(a.Before) == 0
+		if isNewPartition {
 			added = append(added, moveOf(c.Topic, a))
 		} else if needsElection(a, moving) {
 			elections = append(elections, Move{Topic: c.Topic, Partition: a.Partition, Before: a.After, After: a.After})
@@ -268,9 +270,10 @@ func (o *stepBuilder) addReassign(c *Change, moving []*InFlight, configID int) i
 	s.Moves = make([]Move, 0, len(c.Assignments))
 	for _, f := range moving {
 		a := c.Assignment(f.Partition)
-		// A move from Target to Target only waits. If the partition is also demoted, the next loop adds its move.
-		hasInterim := a != nil && a.Interim != nil
-		if f.Wanted && !hasInterim {
+		// A wanted reassignment already leads to the planned replicas. A move from Target to Target makes apply wait
+		// for it. If the partition is also demoted, the next loop adds the move instead.
+		isDemoted := a != nil && a.Interim != nil
+		if f.Wanted && !isDemoted {
 			s.Moves = append(s.Moves, Move{Topic: c.Topic, Partition: f.Partition, Before: f.Target, After: f.Target})
 		}
 	}
@@ -334,11 +337,12 @@ func needsElection(a *Assignment, moving []*InFlight) bool {
 		return false
 	}
 	isMoving := findInFlight(moving, a.Partition) != nil
-	if isMoving && slices.Equal(a.Interim, a.After) {
+	demotionSetsFinalList := slices.Equal(a.Interim, a.After)
+	if isMoving && demotionSetsFinalList {
 		// The demotion elects the leader, and must not wait for the end of the copy.
 		return false
 	}
-	// Before is the target of the running move, so that move removes a leader that is not in Before.
+	// While a move runs, a.Before is its target. If the target lacks the current leader, the move removes that leader.
 	leaderIsLeaving := isMoving && !slices.Contains(a.Before, a.LeaderBefore)
 	return a.LeaderBefore != a.LeaderAfter || leaderIsLeaving
 }

@@ -13,10 +13,11 @@ import (
 )
 
 // This file is the one place that reads the value of a key from a cluster, compares two values, and words them.
-// Staleness, the steps of a run, its verification, merges and drift all use it, so they cannot disagree.
+// Runs, merges, drift reports and the check for stale plans all use it, so they cannot disagree.
 
-// OwnValue is the value that is set at a key's own address. It is never inherited: for a topic without an override, it
-// is Absent, whichever value is in effect. Values in effect are plain strings, so comparing the two does not compile.
+// OwnValue is the value that is set directly on a topic or another object, and not inherited. For example, if a topic
+// has no override of retention.ms, its own value is Absent, although a default is in effect. Values in effect have the
+// type string, so the compiler refuses to compare them with an OwnValue.
 //
 // An OwnValue is Absent, Present, a Number, or the result of SetTo. Journals store it in this form.
 type OwnValue string
@@ -179,7 +180,7 @@ func (k Key) Show(v OwnValue) string {
 	case text == nil:
 		return unset
 	case needsQuotes(*text):
-		return string(v)
+		return string(v) // SetTo has already quoted it.
 	case isEntity:
 		return ValueWords(entity, k.Item, text)
 	}
@@ -230,5 +231,6 @@ func (k Key) DescribeConflict(live OwnValue, planned StepConfig) string {
 		return ""
 	}
 	words := k.ShowApart(live, before, after)
-	return fmt.Sprintf("%s is now %s, but the plan changes it from %s to %s", k.Item, words[0], words[1], words[2])
+	now, from, to := words[0], words[1], words[2]
+	return fmt.Sprintf("%s is now %s, but the plan changes it from %s to %s", k.Item, now, from, to)
 }

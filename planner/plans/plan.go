@@ -71,15 +71,15 @@ type Plan struct {
 	Journal  config.Journal `json:"journal"`
 	// CreatesJournal is true if the topic of the journal does not exist yet.
 	CreatesJournal bool `json:"creates_journal,omitempty"`
-	// MovesUndeclared has the sorted names of the topics without a block that leave a draining or dead broker.
+	// MovesUndeclared has the sorted names of the undeclared topics whose replicas leave a draining or dead broker.
 	MovesUndeclared []string `json:"moves_undeclared,omitempty"`
 	// Diagnostics has all errors and warnings of the plan, also those about a single change.
 	Diagnostics []diag.Diagnostic `json:"diagnostics"`
 	// IgnoredWarnings has the sorted codes of the warnings that ignore_warning blocks have removed
 	// from Diagnostics.
 	IgnoredWarnings []string `json:"ignored_warnings,omitempty"`
-	// IgnoredByTopic has the same codes for each topic that inherits a changed broker default. Policies need them here,
-	// because such a topic may have no Change, and so no Risks.
+	// IgnoredByTopic has the codes of the ignored warnings of each topic that inherits a changed broker default.
+	// Policies cannot take them from Change.Risks, because such a topic may have no Change.
 	IgnoredByTopic map[string][]string `json:"ignored_warnings_by_topic,omitempty"`
 	Assumptions    Assumptions         `json:"bound"`
 	// Checksum covers the whole document. It must remain the last field, because Encode appends it to
@@ -145,13 +145,13 @@ type Broker struct {
 	Drains bool `json:"drains,omitempty"`
 	// Dead is true if the replicas must leave because the broker has dead = true.
 	Dead bool `json:"dead,omitempty"`
-	// KeepsCordon is true if the files declare drain = true, in or outside of the scope, and the broker
-	// supports cordons. Only then does apply restore a cordon that it has lifted.
+	// KeepsCordon is true if the broker has drain = true, even outside of the scope, unless it is known not to
+	// support cordons. Apply restores a lifted cordon only if KeepsCordon is true.
 	KeepsCordon bool `json:"keeps_cordon,omitempty"`
 	// LiftsCordon is true if apply can lift the broker's cordon while demotions reorder its partitions.
 	LiftsCordon bool `json:"lifts_cordon,omitempty"`
-	// Cordons is true if apply cordons the broker (KIP-1066), and false if apply removes the cordon.
-	// It is nil if the cordon stays as it is.
+	// Cordons is true if apply cordons the broker, and false if apply removes the cordon. It is nil if the
+	// cordon stays as it is. A cordoned broker accepts no new replicas (KIP-1066).
 	Cordons  *bool `json:"cordons,omitempty"`
 	Before   Load  `json:"before"`
 	Peak     Load  `json:"peak"`

@@ -38,8 +38,8 @@ func ReassignmentOf(p *Plan) ReassignmentFile {
 	d := ReassignmentFile{Version: 1, Partitions: []ReassignedPartition{}}
 	for _, c := range p.Changes {
 		for _, a := range c.Assignments {
-			exists := c.Action == Update && len(a.Before) > 0
-			if exists && !slices.Equal(a.Before, a.After) {
+			partitionExists := c.Action == Update && len(a.Before) > 0
+			if partitionExists && !slices.Equal(a.Before, a.After) {
 				moved := ReassignedPartition{Topic: c.Topic, Partition: a.Partition, Replicas: a.After, LogDirs: logDirsOf(a)}
 				d.Partitions = append(d.Partitions, moved)
 			}
@@ -137,7 +137,8 @@ func (d ReassignmentFile) check() error {
 			return fmt.Errorf("%s has no replicas", tp)
 		}
 		for i, b := range p.Replicas {
-			if b < 0 || slices.Contains(p.Replicas[:i], b) {
+			isRepeated := slices.Contains(p.Replicas[:i], b)
+			if b < 0 || isRepeated {
 				return fmt.Errorf("%s has invalid replicas %v: each broker can be listed once, and ids start at 0", tp, p.Replicas)
 			}
 		}
@@ -164,7 +165,7 @@ func (d ReassignmentFile) WritePins(w io.Writer) error {
 	for _, ofTopic := range lists.GroupBy(rows, func(p ReassignedPartition) string { return p.Topic }) {
 		fmt.Fprintf(&b, topicHeader, ofTopic[0].Topic)
 		for _, p := range ofTopic {
-			replicas := strings.ReplaceAll(fmt.Sprint(p.Replicas), " ", ", ")
+			replicas := strings.ReplaceAll(fmt.Sprint(p.Replicas), " ", ", ") // [1 2 3] becomes [1, 2, 3].
 			fmt.Fprintf(&b, "      \"%d\" = %s\n", p.Partition, replicas)
 		}
 		b.WriteString("    }\n  }\n}\n")

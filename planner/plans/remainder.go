@@ -10,22 +10,22 @@ import (
 )
 
 // Remainder returns the requested changes that a cluster still lacks after the plan's last step.
-// That is Unmet, every edit that the cluster does not show, and the replicas that have reached a drained broker
-// meanwhile.
+// These are the entries of p.Unmet, the edits that the cluster does not show, and the replicas that have reached a
+// drained broker meanwhile.
 //
 // The snapshot needs only the topics, configs, log dirs, ACLs and plain values that the plan changes. If the plan
 // drains a broker, it needs the partitions of all topics. An edit is Unverified if the snapshot lacks its value.
 func (p *Plan) Remainder(live *state.Snapshot) []Unmet {
 	var remainder []Unmet
 	add := func(u Unmet, key Key, causes ...Address) {
-		if u.State != "" {
+		if !u.isNone() {
 			u.Key, u.Causes = key, causes
 			remainder = append(remainder, u)
 		}
 	}
 	for e := range p.Edits() {
 		u := e.compareWith(live)
-		if u.State == "" {
+		if u.isNone() {
 			continue
 		}
 		if e.Assignment != nil && e.Assignment.EndsDemotion() {
@@ -88,15 +88,20 @@ func (b *Broker) correctForDrain(live *state.Snapshot, remainder []Unmet) []Unme
 	}
 	drain, dead := BrokerKey(b.ID, FieldDrain, ""), BrokerKey(b.ID, FieldDead, "")
 	isFailedEditOfBroker := func(u Unmet) bool { return u.Fails() && slices.Contains(u.Causes, drain.Address) }
+	keepsMoreThanPlanned := len(staying) > b.After.Replicas
 	switch {
 	case isEmpty:
 		return slices.DeleteFunc(remainder, func(u Unmet) bool { return u.Key == drain || u.Key == dead })
-	case len(staying) > b.After.Replicas && !slices.ContainsFunc(remainder, isFailedEditOfBroker):
+	case keepsMoreThanPlanned && !slices.ContainsFunc(remainder, isFailedEditOfBroker):
+		// No failed edit explains the extra replicas, so they are new.
 		reason := fmt.Sprintf(StillHasReplicas, PartitionWords(staying)) + ", because it got new ones after the plan was made"
 		return append(remainder, Unmet{Key: drain, State: Waiting, Reason: reason})
 	}
 	return remainder
 }
+
+// isNone reports whether u is the zero value. The comparisons in this file return that if there is nothing to report.
+func (u Unmet) isNone() bool { return u.State == "" }
 
 // unmetIf returns an entry without a key, or the zero value if the condition is false.
 func unmetIf(condition bool, s UnmetState, format string, args ...any) Unmet {
@@ -147,7 +152,8 @@ func (k Key) describeUndone(now, planned OwnValue) string {
 	case k.Field == FieldPartitions:
 		return "it now has " + phrase.Count(int(now.Int()), "partition")
 	}
-	return "it is now " + k.ShowApart(now, planned)[0]
+	shownNow := k.ShowApart(now, planned)[0] // It is exact if rounding would make it look like the planned value.
+	return "it is now " + shownNow
 }
 
 // compareAssignment is compareWith for the replicas or the leader of a partition.
@@ -157,13 +163,13 @@ func (e *Edit) compareAssignment(live *state.Snapshot) Unmet {
 	ofReplicas := compareReplicas(live, tp, a.After)
 	onlyElects := slices.Equal(a.Before, a.After)
 	switch {
-	case e.Field == FieldLeaders && ofReplicas.State == "":
+	case e.Field == FieldLeaders && ofReplicas.isNone():
 		hasOtherLeader := live.Partition(tp).Leader != a.After[0]
 		return unmetIf(hasOtherLeader, Temporary, "%s is not led by its preferred leader", tp)
 	case e.Field == FieldReplicas, onlyElects:
 		return ofReplicas
 	}
-	return Unmet{} // The edit of the replicas has an entry for this partition.
+	return Unmet{} // The partition also has an edit of its replicas, which reports the difference.
 }
 
 func compareReplicas(live *state.Snapshot, tp state.TopicPartition, planned []state.BrokerID) Unmet {
@@ -174,6 +180,7 @@ func compareReplicas(live *state.Snapshot, tp state.TopicPartition, planned []st
 		lagging := state.Without(planned, p.ISR)
 		return unmetIf(len(lagging) > 0, Temporary, "%s is out of sync on %s", tp, phrase.Brokers(lagging))
 	case live.MovesUnknown() && state.CountWithout(planned, p.Replicas) == 0:
+		// The partition has all planned replicas, as it would during the planned move.
 		return Unmet{State: Unverified, Reason: tp.String() + " may be moving, and the moves cannot be read"}
 	default:
 		return Unmet{State: Conflict, Reason: fmt.Sprintf("%s is now assigned to %v, not %v", tp, p.Target(), planned)}

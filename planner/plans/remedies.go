@@ -31,7 +31,8 @@ func ReplaceLostBrokers(id state.BrokerID, s *state.Snapshot) diag.Remedy {
 	live := lists.Set(s.LiveBrokers())
 	for _, p := range s.Partitions {
 		for _, replica := range p.Replicas {
-			if !live[replica] && replica >= 0 {
+			isPlaceholder := replica < 0 // In a plan, it stands for a broker that the cluster will choose.
+			if !live[replica] && !isPlaceholder {
 				lost = state.Union(lost, replica)
 			}
 		}
@@ -62,7 +63,9 @@ var HostedAdvice = diag.Remedy{
 func CancelForeignMoves(s *state.Snapshot, moves ...state.TopicPartition) []diag.Remedy {
 	file := ReassignmentFile{Version: 1}
 	for _, tp := range moves {
-		if p := s.Partition(tp); state.CountWithout(p.ISR, p.Adding) > 0 {
+		p := s.Partition(tp)
+		oldReplicasInSync := state.CountWithout(p.ISR, p.Adding)
+		if oldReplicasInSync > 0 {
 			move := ReassignedPartition{Topic: tp.Topic, Partition: tp.Partition, Replicas: p.Target()}
 			file.Partitions = append(file.Partitions, move)
 		}

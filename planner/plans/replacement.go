@@ -21,7 +21,7 @@ const (
 
 // RunningMove is one of ballast's moves in progress.
 type RunningMove struct {
-	// Partition lists all new replicas of the target as being added. See WithCopies.
+	// Partition.Adding has all new replicas of the move's target, including the Inherited ones. See WithCopies.
 	*state.Partition
 	// Inherited lists the new replicas that the move got from an earlier move, by a Retarget. Kafka counts them as old
 	// replicas, so a cancel would keep them and raise the replication factor.
@@ -46,6 +46,7 @@ func (m RunningMove) ReplacementBy(after []state.BrokerID) Replacement {
 	stillCopying := state.CountWithout(kept, m.ISR)
 	needsFinishedCopy := stillCopying < len(kept) // A cancel would discard that copy.
 	canCancel := len(m.Inherited) == 0 && !needsFinishedCopy
+	// The move is a repair if it is still copying to online brokers, and removes no replica that is online.
 	removesOnlyOffline := !slices.ContainsFunc(m.Removing, m.IsOnline)
 	isRepairing := stillCopying > 0 && m.allOnline(added) && removesOnlyOffline
 	addsAndDrops := state.CountWithout(after, m.Replicas) > 0 && state.CountWithout(m.Replicas, after) > 0
@@ -61,7 +62,7 @@ func (m RunningMove) ReplacementBy(after []state.BrokerID) Replacement {
 	case addsAndDrops:
 		return Retarget
 	case m.allOnline(target), isRepairing:
-		return FinishFirst
+		return FinishFirst // This can waste copies, but the move is able to end.
 	case canCancel:
 		return CancelFirst
 	}

@@ -18,9 +18,11 @@ type Scope struct {
 	// ByKeys limits the plan further, to the single declared values in Keys. A merge uses that to
 	// apply only what its commits changed.
 	ByKeys bool `json:"by_keys,omitempty"`
-	// Keys is sorted. A key of placement rules (FieldReplicas or FieldLeaders) has the item "", and
-	// applies to the whole topic. A key of the replication factor has the item "" or one partition.
-	// Without ByKeys, Keys has the settings that -target names, and limits only their own addresses.
+	// Keys is sorted. Without ByKeys, it has the settings that -target names. An address with such keys is
+	// then limited to them, and the other Addresses are in the scope as a whole.
+	//
+	// A key of placement rules (FieldReplicas or FieldLeaders) applies to the whole topic, so its Item is "".
+	// In a key of the replication factor, Item is "" or one partition.
 	Keys []Key `json:"keys,omitempty"`
 	// Unmoved lists the topics whose partitions stay on their brokers, sorted. The planner narrows the scope in this
 	// way so that a topic that cannot move does not block a drain of all the others.
@@ -54,7 +56,7 @@ func (s Scope) WithSettings(keys []Key) Scope {
 	// A key would narrow an address that the scope already has as a whole.
 	atNewAddresses := lists.Filter(keys, func(k Key) bool { return !s.Has(k.Address) })
 	wider := OnlyKeys(atNewAddresses, s.Addresses...)
-	wider.ByKeys = false
+	wider.ByKeys = false // The addresses without keys stay in the scope as a whole.
 	return wider
 }
 
@@ -74,10 +76,11 @@ func (s Scope) KeysOf(a Address) []Key {
 	return s.Keys[first:end]
 }
 
-// Covers reports whether the scope has a declaration that asks for an edit. If ByKeys is true, the key that
-// creates a topic covers all of its values. A move is then covered if the scope has a key at one of the
-// addresses that cause it. Keys of configs, ACLs and plain values do not count for that, since they move
-// nothing.
+// Covers reports whether the scope has a declaration that asks for an edit. If ByKeys is true, the scope must have
+// the edit's own key, or one of these:
+//   - for a setting of a topic, the key that creates the topic;
+//   - for any other edit, such as a move, a key at an address that causes the edit. Keys of configs, ACLs and plain
+//     values do not count, since they move nothing.
 func (s Scope) Covers(e *Edit) bool {
 	if !s.ByKeys {
 		return slices.ContainsFunc(e.Causes, s.Has)

@@ -111,7 +111,8 @@ func (s *staleCheck) checkPartitions(subject string, c *Change, t *state.Topic) 
 	}
 	for i := range c.Assignments {
 		a := &c.Assignments[i]
-		if mustStillGrow && len(a.Before) == 0 {
+		isNewPartition := len(a.Before) == 0
+		if mustStillGrow && isNewPartition {
 			s.placesReplicas = true
 			continue
 		}
@@ -123,7 +124,7 @@ func (s *staleCheck) checkPartitions(subject string, c *Change, t *state.Topic) 
 			continue
 		}
 		s.placesReplicas = true
-		if !a.IsStopover(replicas) {
+		if !a.IsStopover(replicas) { // A stopover is a list that apply itself sets on the way to a.After.
 			s.compare(moveOf(c.Topic, a).Key().String(), fmt.Sprint(a.Before), fmt.Sprint(replicas))
 		}
 	}
@@ -150,10 +151,12 @@ func (s *staleCheck) checkConfigs(subject string, c *Change, t *state.Topic) {
 		case key.Same(now, planned):
 			continue
 		case c.Action == Create && t.Config != nil: // Somebody else has created the topic, with other configs.
-			s.report(subject+", "+name, "no topic", "a topic where it is "+key.ShowApart(now, planned)[0])
+			nowWords := key.ShowApart(now, planned)[0] // Rounding must not make it look like the planned value.
+			s.report(subject+", "+name, "no topic", "a topic where it is "+nowWords)
 		case !key.Same(now, old):
 			words := key.ShowApart(old, now)
-			s.report(subject+", "+name, words[0], words[1])
+			oldWords, nowWords := words[0], words[1]
+			s.report(subject+", "+name, oldWords, nowWords)
 		}
 	}
 }

@@ -56,7 +56,7 @@ type Step struct {
 	//   - In create_topic and add_partitions steps, they are new, and Before is empty.
 	//   - In an elect_leaders step, their preferred leader is elected.
 	//   - In a reassign step, they move. If Before equals After, the step only waits for a running reassignment.
-	//   - In a demote step, After is Assignment.Interim.
+	//   - In a demote step, After has the present replicas, with the new leader first. See Assignment.Interim.
 	Moves    []Move `json:"moves,omitempty"`
 	Throttle int64  `json:"throttle_bytes_per_second,omitempty"`
 	// Bytes is how much the step copies, without partitions of unknown size.

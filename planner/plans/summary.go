@@ -79,8 +79,8 @@ func (s *Summary) Add(edits iter.Seq[Edit]) {
 			lastCounted = e.Change
 			s.TopicsUpdate++
 		}
-		isOfNewTopic := e.Change != nil && e.Change.Action == Create && e.Field != FieldExists
-		if !isOfNewTopic {
+		isDetailOfNewTopic := e.Change != nil && e.Change.Action == Create && e.Field != FieldExists
+		if !isDetailOfNewTopic {
 			s.count(&e)
 		}
 	}
@@ -96,13 +96,14 @@ func (s *Summary) count(e *Edit) {
 	case FieldPartitions:
 		// The edits of FieldReplicas count new partitions. But there are no such edits if the cluster places
 		// the replicas itself.
-		if n := e.Change.Partitions; e.Change.Hosted {
-			s.PartitionsAdded += n.After - n.Before
+		if e.Change.Hosted {
+			s.PartitionsAdded += e.Change.Partitions.After - e.Change.Partitions.Before
 		}
 	case FieldConfig:
 		s.ConfigsChanged++
 	case FieldReplicas:
-		s.PartitionsAdded += oneIf(e.Before == Absent)
+		isNewPartition := e.Before == Absent
+		s.PartitionsAdded += oneIf(isNewPartition)
 		s.ReplicasAdded += e.Copies
 		s.ReplicasRemoved += state.CountWithout(e.Assignment.Before, e.Assignment.After)
 		s.BytesToCopy += e.copiedBytes()
@@ -153,9 +154,11 @@ func (p *Plan) Work() map[Address]*Work {
 	for e := range p.Edits() {
 		for i, cause := range e.Causes {
 			work := ensureEntry(cause)
-			if cause == e.Address && e.Change != nil {
+			isTopicsOwnBlock := cause == e.Address && e.Change != nil
+			if isTopicsOwnBlock {
 				work.Change = e.Change
 			}
+			// Causes begins with one entry for each copy.
 			if causesCopy := i < e.Copies; causesCopy {
 				work.Copies++
 				work.Bytes += e.CopySize.Bytes

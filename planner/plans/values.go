@@ -101,13 +101,14 @@ func ValueWords(e state.Entity, name string, value *string) string {
 		return *value + " per second"
 	case key.Unit == state.Percent:
 		return *value + " %"
-	case key.Topic != "":
+	case key.Topic != "": // The value is the default of the topic config with this name.
 		return ConfigWords(key.Topic, *value)
 	}
 	return ConfigWords(name, *value)
 }
 
-// Words returns the values before and after one of the change's edits, as Key.ShowApart does.
+// Words returns the values before and after one of the change's edits, as a person would say them.
+// It rounds them, unless they would then look the same.
 func (c *ValueChange) Words(v *ValueEdit) (before, after string) {
 	words := ValueKey(c.Entity, v.Name).ShowApart(v.Own())
 	return words[0], words[1]
@@ -155,7 +156,8 @@ func (c *ValueChange) Conflict(live map[string]string) string {
 func (c *ValueChange) Pending(live map[string]string) (pending []ValueEdit) {
 	for _, v := range c.Values {
 		v.Before = ValueIn(live, v.Name)
-		if !ValueKey(c.Entity, v.Name).Same(v.Own()) {
+		now, planned := v.Own()
+		if !ValueKey(c.Entity, v.Name).Same(now, planned) {
 			pending = append(pending, v)
 		}
 	}
@@ -242,11 +244,11 @@ func (o *stepBuilder) addValues(changes []ValueChange) {
 		c := &changes[i]
 		s := Step{Kind: SetValues, Address: EntityAddress(c.Entity)}
 		s.Config = lists.Map(c.Values, func(v ValueEdit) StepConfig { return v.StepConfig })
-		var after []int
+		var awaited []int
 		if c.Kind().IsInherited() {
-			s.Needs, after = c.stepsBefore(earlierSteps)
+			s.Needs, awaited = c.stepsBefore(earlierSteps)
 		}
-		o.add(s, after...)
+		o.add(s, awaited...)
 	}
 }
 

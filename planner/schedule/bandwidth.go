@@ -47,10 +47,10 @@ func (n *network) share(flows []*Flow, in, out []float64) {
 		n.receivers = append(n.receivers, link{unused: in[b]})
 		n.senders = append(n.senders, link{unused: out[b]})
 	}
-	noLeader := &link{unused: math.Inf(1)}
+	unlimitedSender := &link{unused: math.Inf(1)} // It stands in if a partition has no leader.
 	for _, f := range flows {
 		f.Rate = 0
-		c := claim{flow: f, sender: noLeader, receiver: &n.receivers[f.To]}
+		c := claim{flow: f, sender: unlimitedSender, receiver: &n.receivers[f.To]}
 		if f.From != None {
 			c.sender = &n.senders[f.From]
 		}

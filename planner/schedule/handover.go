@@ -31,7 +31,8 @@ func Handovers(moves []*Move, successors func(move int) []int32, brokers int, l 
 	t := trafficOf(moves, brokers)
 	var leaving []int
 	for i, m := range moves {
-		if m.NewLeader && m.Source != None {
+		removesLeader := m.NewLeader && m.Source != None
+		if removesLeader {
 			leaving = append(leaving, i)
 		}
 	}
@@ -53,7 +54,9 @@ func Handovers(moves []*Move, successors func(move int) []int32, brokers int, l 
 			chosen = append(chosen, Handover{Move: i, To: to})
 		}
 	}
-	secondsWith := max(t.minSeconds(l.Rate), l.ElectionSeconds(len(chosen)+len(leaving)))
+	// The calls of handOver have changed t, so it now has the traffic after the handovers.
+	leaderChanges := len(chosen) + len(leaving)
+	secondsWith := max(t.minSeconds(l.Rate), l.ElectionSeconds(leaderChanges))
 	saved := secondsWithout - secondsWith
 	if saved < max(minHandoverGain*secondsWithout, minHandoverSeconds) {
 		return nil

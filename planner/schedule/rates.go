@@ -69,8 +69,11 @@ func CopySeconds(bytes, throttle, writeRate int64) float64 {
 
 // NeededThrottle returns the lowest throttle under which a copy is sure to catch up with producers
 // that write at writeRate. Both are in bytes per second. Apply raises the throttle by writeRate,
-// but Kafka delivers only throttleEfficiency of that sum. The configured throttle must cover the
-// shortfall, and this function doubles the result for safety.
+// but Kafka delivers only throttleEfficiency of that sum. So a copy just keeps up if
+//
+//	(throttle + writeRate) * throttleEfficiency = writeRate
+//
+// NeededThrottle solves this for the throttle, and doubles the result for safety.
 func NeededThrottle(writeRate int64) int64 {
 	const margin = 2
 	return int64(margin * float64(writeRate) * (1 - throttleEfficiency) / throttleEfficiency)

@@ -92,8 +92,8 @@ type Window struct {
 	in, out []transfers
 	// partitions counts the moves in flight.
 	partitions int
-	// open is the memory for the result of withFreeSlots.
-	open []int
+	// candidates is the memory for the result of withFreeSlots.
+	candidates []int
 }
 
 // transfers sums up the copies in flight in one direction: those that a broker receives, or those
@@ -199,7 +199,7 @@ func (w *Window) Start(waiting []*Move) (chosen []int) {
 			chosen = append(chosen, first+i)
 		}
 		first += len(alike)
-		if first < len(waiting) {
+		if lessUrgentFollow := first < len(waiting); lessUrgentFollow {
 			w.reserveBrokers(alike, started)
 		}
 	}
@@ -235,7 +235,7 @@ func (w *Window) reserveBrokers(moves []*Move, started []int) {
 // as keep it busy. More copies would only share the same rate, and would occupy senders that other
 // brokers are waiting for.
 func (w *Window) startAlike(waiting []*Move) (chosen []int) {
-	open := w.withFreeSlots(waiting)
+	candidates := w.withFreeSlots(waiting)
 	isEmergency := waiting[0].Urgency().IsEmergency()
 	// isBusy caches the brokers that are not underused.
 	isBusy := make([]bool, len(w.in))
@@ -246,8 +246,10 @@ func (w *Window) startAlike(waiting []*Move) (chosen []int) {
 		return !isBusy[b]
 	}
 	const alreadyStarted = -1
-	for _, needsCopy := range []func(int32) bool{w.isIdle, isUnderused} {
-		for at, i := range open {
+	// The first pass starts copies to idle brokers, and the second to underused ones.
+	passes := []func(int32) bool{w.isIdle, isUnderused}
+	for _, needsCopy := range passes {
+		for at, i := range candidates {
 			isFull := w.partitions >= w.Partitions
 			if isFull && !isEmergency {
 				return chosen
@@ -261,7 +263,7 @@ func (w *Window) startAlike(waiting []*Move) (chosen []int) {
 			getsSlot := getsUsualSlot || (isEmergency && w.getsExtraSlot(m))
 			if getsSlot && w.fits(m) {
 				w.Add(m)
-				open[at] = alreadyStarted
+				candidates[at] = alreadyStarted
 				chosen = append(chosen, i)
 				for _, b := range w.receiversOf(m.Source) {
 					isBusy[b] = false // The sender now has less bandwidth for each receiver.
@@ -277,7 +279,7 @@ func (w *Window) startAlike(waiting []*Move) (chosen []int) {
 func (w *Window) withFreeSlots(waiting []*Move) []int {
 	isEmergency := waiting[0].Urgency().IsEmergency()
 	slots := max(w.PerBroker, 1)
-	w.open = w.open[:0]
+	w.candidates = w.candidates[:0]
 	for i, m := range waiting {
 		lacksSlot := m.Source != None && w.out[m.Source].largeCopies >= slots
 		for _, b := range m.To {
@@ -287,10 +289,10 @@ func (w *Window) withFreeSlots(waiting []*Move) []int {
 		mustWaitIfLarge := lacksSlot && !isEmergency && len(m.To) > 0
 		isRuledOut := mustWaitIfLarge && m.Bytes > w.bytesPerRound(m.To[0])
 		if !isRuledOut {
-			w.open = append(w.open, i)
+			w.candidates = append(w.candidates, i)
 		}
 	}
-	return w.open
+	return w.candidates
 }
 
 // receiversOf returns the brokers that copy from a sender, which can be None.
@@ -311,8 +313,8 @@ func (w *Window) roundSeconds() float64 {
 
 func (w *Window) bytesPerRound(b int32) int64 { return int64(w.rate(b) * w.roundSeconds()) }
 
-// getsExtraSlot reports whether an emergency can take the extra slot of all its receivers (see
-// [Urgency.IsEmergency]).
+// getsExtraSlot reports whether an emergency can take the extra slot of all its receivers. Each broker has one
+// such slot beyond its limits, so that an emergency need not wait for hours behind a less urgent copy.
 func (w *Window) getsExtraSlot(m *Move) bool {
 	isTaken := func(b int32) bool { return w.in[b].reservedFor >= m.Urgency() }
 	return len(m.To) > 0 && !slices.ContainsFunc(m.To, isTaken)
@@ -336,7 +338,7 @@ func (w *Window) fits(m *Move) bool {
 // other small copies. The bytes that producers write during the round count too. Otherwise a busy
 // partition would bypass the limits, and a large copy could starve it.
 func (w *Window) isSmall(m *Move) bool {
-	if m.Bytes < 0 {
+	if isSizeUnknown := m.Bytes < 0; isSizeUnknown {
 		return false
 	}
 	bytes := m.Bytes + int64(float64(m.WriteRate)*w.roundSeconds())
@@ -362,6 +364,7 @@ func (w *Window) fitsBrokerLimits(m *Move) bool {
 		}
 		share := t.shareWith(m, w.rate(b))
 		if t.hasExtraSlot(m) {
+			// An emergency must be able to catch up with its own producers, but can starve the less urgent copies.
 			return share > float64(m.WriteRate)
 		}
 		starvesCopy := share <= float64(max(t.maxWriteRate, m.WriteRate))
@@ -420,7 +423,10 @@ func (w *Window) UncertainBytes(m *Move) int64 {
 	// The links may be this many times slower than the throttle.
 	const slowdown = 10
 	hasDeadline := w.Seconds > 0
-	if !hasDeadline || len(m.To) == 0 || m.Urgency() >= LacksRedundancy {
+	if !hasDeadline || len(m.To) == 0 {
+		return 0
+	}
+	if isRepairOrEmergency := m.Urgency() >= LacksRedundancy; isRepairOrEmergency {
 		return 0
 	}
 	if isMeasured := w.ReceiveRates != nil && w.ReceiveRates[m.To[0]] > 0; isMeasured {

@@ -51,9 +51,9 @@ func (s *simulator) run() Simulation {
 	for waiting := len(s.moves); waiting > 0 || len(s.active) > 0; {
 		started := s.startMoves()
 		waiting -= started
-		moreMayStart := s.seesNewMoves || len(s.active) == 0
-		if started > 0 && moreMayStart {
-			continue // Try those moves before any time passes.
+		allHaveEnded := len(s.active) == 0 // A move that copies nothing ends as soon as it starts.
+		if started > 0 && (s.hasUntriedMoves || allHaveEnded) {
+			continue // Try to start more moves before any time passes.
 		}
 		switch {
 		case len(s.active) > 0:
@@ -97,10 +97,11 @@ type simulator struct {
 	network network
 	// lookahead is how many moves at the front of each queue are considered.
 	lookahead int
-	// seesNewMoves means that the last round started all moves at one end of a queue, so more may fit.
-	seesNewMoves bool
+	// hasUntriedMoves means that the last round started all moves at one end of a queue. Moves from the middle have
+	// taken their place, and may fit too.
+	hasUntriedMoves bool
 	// slack is how late the end of a copy can be noticed, as a fraction of its duration. Copies that end at
-	// nearly the same time then share a round. It never makes a copy faster than its links.
+	// nearly the same time then share a round. Slack only delays the end of a copy, and never speeds it up.
 	slack float64
 
 	// candidates has the moves that are considered in this round, and indexes has their positions in
@@ -173,17 +174,21 @@ func newSimulator(moves []*Move, l Limits, brokers []Broker) *simulator {
 	}
 	for _, queue := range s.queues {
 		// The moves that get disk space first must be at the front, or they would never be considered.
-		slices.SortStableFunc(queue, func(a, b int) int { return cmp.Compare(moves[a].turn(), moves[b].turn()) })
+		byDiskTurn := func(a, b int) int { return cmp.Compare(moves[a].diskTurn(), moves[b].diskTurn()) }
+		slices.SortStableFunc(queue, byDiskTurn)
 		s.compactInMemory(moves, queue)
 	}
 	return s
 }
 
-// turn returns the place of a move among those that wait for disk space, or 0 if it does not wait. The estimate
+// noWait is the diskTurn of a move that does not wait for disk space.
+const noWait = 0
+
+// diskTurn returns the place of a move among those that wait for disk space, or noWait. The estimate
 // assumes that the few small moves which relieve a disk find space at once, since apply lets them go first.
-func (m *Move) turn() int {
+func (m *Move) diskTurn() int {
 	if m.Disks == nil || m.Urgency() == DiskFills {
-		return 0
+		return noWait
 	}
 	return m.Disks.Turn
 }
@@ -225,7 +230,7 @@ func (s *simulator) startMoves() int {
 	}
 	s.indexes = slices.DeleteFunc(s.indexes, func(i int) bool { return i == None })
 	s.candidates = slices.DeleteFunc(s.candidates, func(m *Move) bool { return m == nil })
-	s.seesNewMoves = false
+	s.hasUntriedMoves = false
 	for _, i := range started {
 		s.start(i)
 		s.dequeueStarted(s.queueOf(s.moves[i]))
@@ -244,7 +249,8 @@ func (s *simulator) refreshWindow() {
 		s.leaderChanges = 0
 		s.intervalEnd = s.Seconds + w.Every
 	}
-	w.LeaderChanges = w.Leaders - s.leaderChanges
+	changesLeft := w.Leaders - s.leaderChanges
+	w.LeaderChanges = changesLeft
 }
 
 // ends returns the parts of a queue that are considered in a round. The front has the next moves. The back
@@ -263,7 +269,7 @@ func (s *simulator) considerEnds(queue []int) {
 			if s.stages[i] != inQueue {
 				continue // The move was considered before.
 			}
-			if s.disks.HasSpace(i) || s.moves[i].turn() == 0 {
+			if s.disks.HasSpace(i) || s.moves[i].diskTurn() == noWait {
 				s.addCandidate(i)
 			} else {
 				s.stages[i] = lacksSpace
@@ -289,7 +295,7 @@ func (s *simulator) dequeueStarted(queue *[]int) {
 	hasMiddle := len(*queue) > len(front)+len(back)
 	isEndUsedUp := len(frontLeft) == 0 || len(backLeft) == 0
 	if hasMiddle && isEndUsedUp {
-		s.seesNewMoves = true
+		s.hasUntriedMoves = true
 	}
 	// The queue is now [frontLeft, gap, middle, backLeft, gap]. Cut off the last gap, and close the first gap by
 	// shifting frontLeft up to the middle.
@@ -343,7 +349,7 @@ func (s *simulator) shareBandwidth() {
 	s.network.share(s.flows, s.in, s.out)
 	isThrottled := s.window.Rate > 0
 	for c := range s.activeCopies {
-		c.Rate = max(1, catchUpRate(c.Rate, c.writeRate, isThrottled))
+		c.Rate = max(1, catchUpRate(c.Rate, c.writeRate, isThrottled)) // Never 0, because advance divides by it.
 	}
 }
 
