@@ -62,14 +62,14 @@ func Cancel(ctx context.Context, e Env, all bool) (CancelResult, error) {
 			Next:    "ballast needs Describe on the cluster for that. Without -all, it cancels only its own moves.",
 		}
 	}
-	inFlight, unordered, others := movesToCancel(s, all)
+	toCancel, unordered, others := movesToCancel(s, all)
 	res := CancelResult{Others: others}
 	if !all {
-		if inFlight, res.Repairs, err = moves.SpareRepairs(s, inFlight); err != nil {
+		if toCancel, res.Repairs, err = moves.SpareRepairs(s, toCancel); err != nil {
 			return CancelResult{}, err
 		}
 	}
-	inFlight, res.Refused, err = moves.SafeToCancel(s, inFlight)
+	toCancel, res.Refused, err = moves.SafeToCancel(s, toCancel)
 	if err != nil {
 		return CancelResult{}, err
 	}
@@ -77,12 +77,13 @@ func Cancel(ctx context.Context, e Env, all bool) (CancelResult, error) {
 	if err != nil {
 		return CancelResult{}, err
 	}
-	if len(inFlight)+len(dirMoves) > 0 && s.Recorded.Begin == nil {
+	if len(toCancel)+len(dirMoves) > 0 && s.Recorded.Begin == nil {
+		// No plan has begun, so the cancellations get a begin record of their own.
 		if err := s.Begin(&journal.Begin{}); err != nil {
 			return CancelResult{}, err
 		}
 	}
-	cancelled, refused, err := moves.Cancel(s, inFlight)
+	cancelled, refused, err := moves.Cancel(s, toCancel)
 	res.Canceled = lists.Map(cancelled, plans.Move.Key)
 	res.Refused = append(res.Refused, refused...)
 	res.Unordered = lists.Filter(res.Canceled, func(tp state.TopicPartition) bool { return unordered[tp] })
@@ -92,12 +93,12 @@ func Cancel(ctx context.Context, e Env, all bool) (CancelResult, error) {
 		res.Canceled = append(res.Canceled, moves.PartitionsOfDirMoves(dirMoves)...)
 		res.Refused = append(res.Refused, refused...)
 	}
-	r := newParts(s, Options{Plan: &plans.Plan{}})
+	temp := newParts(s, Options{Plan: &plans.Plan{}}).settings // Restoring temporary settings needs no plan.
 	if err == nil && s.Recorded.Begin != nil {
-		err = endCancel(s, r.settings, &res)
+		err = endCancel(s, temp, &res)
 	}
-	res.Restored = r.settings.Restored
-	res.Throttles, res.HeldMinISR = r.settings.Remaining()
+	res.Restored = temp.Restored
+	res.Throttles, res.HeldMinISR = temp.Remaining()
 	if err != nil {
 		res.Reason = err.Error()
 	}
@@ -135,11 +136,11 @@ func warnOfUnknownOrder(s *session.Session, partitions []state.TopicPartition) {
 func movesToCancel(
 	s *session.Session, all bool,
 ) (moves []plans.Move, unordered map[state.TopicPartition]bool, others []state.TopicPartition) {
-	before := lastKnownReplicas(s)
+	lastKnown := lastKnownReplicas(s)
 	unordered = map[state.TopicPartition]bool{}
 	for tp, p := range s.View.Partitions {
 		if !p.InFlight() {
-			if m, ok := s.Recorded.Cancels[tp]; ok && !state.SameSet(p.Replicas, m.After) {
+			if m, wasCancelRequested := s.Recorded.Cancels[tp]; wasCancelRequested && !state.SameSet(p.Replicas, m.After) {
 				// An earlier cancel was killed before it had restored the replica order.
 				moves = append(moves, m)
 			}
@@ -157,7 +158,7 @@ func movesToCancel(
 				Before:    state.Without(p.Replicas, p.Adding),
 				After:     p.Target(),
 			}
-			if list := before[tp]; state.SameSet(list, m.Before) {
+			if list := lastKnown[tp]; state.SameSet(list, m.Before) {
 				m.Before = list
 			} else {
 				unordered[tp] = len(m.Before) > 1
@@ -198,8 +199,8 @@ func lastKnownReplicas(s *session.Session) map[state.TopicPartition][]state.Brok
 	return out
 }
 
-// endCancel restores the temporary settings that no remaining move needs. If only repairs remain, it
-// records the end of the plan, which then cannot be resumed.
+// endCancel restores the temporary settings that no remaining move needs. If no moves remain, or only
+// repairs, it records the end of the plan, which then cannot be resumed.
 func endCancel(s *session.Session, temp *settings.Settings, res *CancelResult) error {
 	if err := moves.ObserveMoves(s); err != nil {
 		return err

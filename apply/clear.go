@@ -50,7 +50,7 @@ func ClearThrottles(
 	if err := checkUnused(chosen, session.NewView(live, s.Clock.Now())); err != nil {
 		return nil, err
 	}
-	if s.Recorded.Begin == nil {
+	if hasBegun := s.Recorded.Begin != nil; !hasBegun {
 		if err := s.Begin(&journal.Begin{}); err != nil {
 			return nil, err
 		}
@@ -70,7 +70,7 @@ func chooseThrottles(
 	var chosen []temporary.Throttle
 	seen := map[temporary.Key]bool{}
 	keptForApply := 0
-	ofRefills := temporary.RefillThrottles(snap)
+	refillingBrokerOf := temporary.RefillThrottles(snap)
 	var refilling []state.BrokerID // A broker appears once for each throttle that is kept for its refill.
 	for _, t := range temporary.ListThrottles(snap, s.Recorded.Settings) {
 		if t.Source == state.SourceCluster {
@@ -81,7 +81,7 @@ func chooseThrottles(
 			continue // Another broker has already reported this cluster-wide default.
 		}
 		seen[t.Key()] = true
-		broker, limitsRefill := ofRefills[t.Key()]
+		broker, limitsRefill := refillingBrokerOf[t.Key()]
 		switch {
 		case t.Ours && s.Recorded.Unfinished():
 			keptForApply++
@@ -117,6 +117,7 @@ func chooseThrottles(
 func checkUnused(throttles []temporary.Throttle, v *session.View) error {
 	removes := lists.Set(lists.Map(throttles, func(t temporary.Throttle) temporary.Key { return t.Key() }))
 	var uses []string
+	// noteUse adds a line to uses if any of the needed throttles would be removed.
 	noteUse := func(use string, needed ...temporary.Key) {
 		for _, key := range needed {
 			clusterDefault := temporary.Key{Type: key.Type, Name: key.Name}
@@ -127,6 +128,7 @@ func checkUnused(throttles []temporary.Throttle, v *session.View) error {
 		}
 	}
 
+	// First refuse if there could be moves that the view does not show.
 	if v.MovesUnknown {
 		uses = append(uses, "the controller does not list the moves in progress")
 	}
@@ -165,6 +167,7 @@ func checkUnused(throttles []temporary.Throttle, v *session.View) error {
 func removeThrottles(
 	s *session.Session, temp *settings.Settings, chosen []temporary.Throttle,
 ) ([]temporary.Key, error) {
+	// Treat each throttle as a temporary setting that ballast has made. Restoring that setting removes the throttle.
 	records := lists.Map(chosen, func(t temporary.Throttle) temporary.Setting {
 		return temporary.Setting{Key: t.Key(), Prior: t.Prior, Ours: []string{t.Value}}
 	})

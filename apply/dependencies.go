@@ -34,8 +34,8 @@ type prerequisite struct {
 // stepState sums up the tasks of a step.
 type stepState struct {
 	active bool
-	// onlyLate means that the controller has carried out all active tasks, and only brokers are behind.
-	onlyLate bool
+	// awaitsOnlyBrokers means that the controller has carried out all active tasks, and only brokers are behind.
+	awaitsOnlyBrokers bool
 	// unmetNeed is a task that has not succeeded and that the run no longer waits for, or nil.
 	unmetNeed *step.Task
 }
@@ -101,7 +101,7 @@ func (s *stepTasks) updateTask(i int) {
 	t := s.tasks[i]
 	t.UnmetNeed = nil
 	if t.Status != step.Pending {
-		t.Turn = step.Next
+		t.Turn = step.Next // Only a pending task can wait for its turn.
 		return
 	}
 	awaitsActiveTask := false
@@ -113,7 +113,7 @@ func (s *stepTasks) updateTask(i int) {
 		if earlier.unmetNeed != nil && w.mustSucceed {
 			t.UnmetNeed = earlier.unmetNeed
 		}
-		overtakes := earlier.onlyLate && t.IsUrgent()
+		overtakes := earlier.awaitsOnlyBrokers && t.IsUrgent()
 		if earlier.active && !overtakes {
 			awaitsActiveTask = true
 		}
@@ -133,10 +133,11 @@ func stateOf(tasks ...*step.Task) (s stepState) {
 			continue
 		}
 		s.active = true
-		_, copies := t.Kind.(step.Copier)
-		isCarriedOut := t.Late && !copies // A copy that is late may have been cancelled.
+		_, isCopy := t.Kind.(step.Copier)
+		// Late means that the task waits for brokers that are behind. A late copy may have been cancelled instead.
+		isCarriedOut := t.Late && !isCopy
 		allCarriedOut = allCarriedOut && isCarriedOut
 	}
-	s.onlyLate = s.active && allCarriedOut
+	s.awaitsOnlyBrokers = s.active && allCarriedOut
 	return s
 }

@@ -60,7 +60,8 @@ func awaitEmptyLogDirs(s *session.Session, id state.BrokerID, deadline time.Time
 		if err := s.Sleep(max(500*time.Millisecond, s.Poll.Rounds(1))); err != nil {
 			return message
 		}
-		if err := s.Observe(0); err != nil {
+		const noRetries = 0
+		if err := s.Observe(noRetries); err != nil {
 			return message
 		}
 	}
@@ -69,7 +70,8 @@ func awaitEmptyLogDirs(s *session.Session, id state.BrokerID, deadline time.Time
 // removalTimeout is how long a run waits for removed replicas to leave the log dirs.
 const removalTimeout = 10 * time.Second
 
-// describeDrained describes a broker without replicas, and reports whether nothing is left on it.
+// describeDrained describes a broker without replicas, and reports whether nothing is left on it. A broker
+// that is down counts as empty.
 func describeDrained(s *session.Session, b state.BrokerID) (message string, empty bool) {
 	if !s.View.Alive[b] {
 		return fmt.Sprintf("Broker %d is down, and no partition needs it", b), true

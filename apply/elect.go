@@ -49,8 +49,8 @@ func Elect(
 		}
 	}
 
-	// A begin record would replace an unfinished apply, which must stay resumable. In that case, the
-	// elections are recorded as part of that apply.
+	// A begin record would replace an unfinished apply, which must stay resumable. So if there is such an apply,
+	// the elections are recorded as part of it.
 	ownsJournal := !s.Recorded.Unfinished()
 	if ownsJournal {
 		if err := s.Begin(&journal.Begin{}); err != nil {
@@ -58,7 +58,7 @@ func Elect(
 		}
 	}
 	r := newParts(s, Options{Plan: p})
-	r.settings.KeepAll = true
+	r.settings.KeepAll = true // Throttles and min ISRs in the journal belong to another run's moves.
 	l := newLoop(r, []step.Kind{kinds.NewElectLeaders(r.session, r.health, r.leaderChanges)}, nil)
 	err = l.runRounds()
 	if ownsJournal && !s.JournalLost {

@@ -12,8 +12,9 @@ import (
 	"ballast/state"
 )
 
-// fullDisks returns warnings for the log dirs that received copies, and are nearly full or will be soon. ballast stops
-// watching them when the run ends. It reads the cluster only if the last readings suggest such a log dir.
+// fullDisks returns warnings for the log dirs that received copies, and are nearly full or will be soon. The user needs
+// to know, because ballast stops watching them when the run ends. The function reads the cluster only if the run's
+// last readings suggest such a log dir.
 func fullDisks(l *loop) (warnings []string) {
 	suspects := l.disks.Filling(findings.FullSoon)
 	if len(suspects) == 0 {
@@ -72,13 +73,13 @@ func newFullDisk(dir *disks.LogDir, forecast *state.Disk) fullDisk {
 }
 
 // describeFullDisks returns one warning, with the figures of the first log dir and the names of the others. The
-// argument ending completes the sentence about the first log dir. The argument also introduces the others.
-func describeFullDisks(full []fullDisk, ending, also string) string {
+// argument ending completes the sentence about the first log dir. The other names follow othersLabel.
+func describeFullDisks(full []fullDisk, ending, othersLabel string) string {
 	first := full[0]
 	free, total := phrase.Bytes(first.Usable.Bytes), phrase.Bytes(first.Total.Bytes)
 	text := fmt.Sprintf("The %s has only %s of %s free%s", first, free, total, ending)
 	if len(full) > 1 {
-		text += fmt.Sprintf(" %s: %s.", also, phrase.List("%s", full[1:]))
+		text += fmt.Sprintf(" %s: %s.", othersLabel, phrase.List("%s", full[1:]))
 	}
 	return text + " If a log dir fills up, it goes offline. Lower the retention, or add disk space."
 }

@@ -75,7 +75,8 @@ func (w *lagWatch) watch(t *step.Task, answers *step.Answers) *sightings {
 
 func (w *lagWatch) note(t *step.Task, answers *step.Answers) {
 	seen := w.watched[t]
-	if t.Late && state.CountWithout(answers.ShownBy, seen.shownBy) > 0 {
+	someCaughtUp := t.Late && state.CountWithout(answers.ShownBy, seen.shownBy) > 0
+	if someCaughtUp {
 		w.progress = w.session.View.At
 	}
 	seen.shownBy = state.Union(seen.shownBy, answers.ShownBy...)
@@ -117,16 +118,16 @@ func (w *lagWatch) update(tasks []*step.Task) {
 	if len(w.watched) == 0 {
 		return
 	}
-	unseen := lists.Filter(tasks, w.isUnseen)
-	if len(unseen) == 0 {
+	delayed := lists.Filter(tasks, w.hasBrokersBehind)
+	if len(delayed) == 0 {
 		return
 	}
-	for _, t := range unseen {
+	for _, t := range delayed {
 		w.behind = state.Union(w.behind, w.watched[t].behind...)
 	}
 	slices.Sort(w.behind)
-	w.blocker = event.MetadataBlocker(w.behind, "the "+describeTasks(unseen))
-	for _, t := range unseen {
+	w.blocker = event.MetadataBlocker(w.behind, "the "+describeTasks(delayed))
+	for _, t := range delayed {
 		// A copy looks stalled until its receiver has learned of it. The lag is the real cause, so it replaces the
 		// task's own blocker, unless that blocker is a pause.
 		looksStalled := t.Blocker != nil && t.Blocker.Gate != event.PauseGate
@@ -136,9 +137,9 @@ func (w *lagWatch) update(tasks []*step.Task) {
 	}
 }
 
-// isUnseen reports whether brokers are behind with a task. Either the view lacks the task's write, or the view shows
-// the task in progress while other brokers still do not.
-func (w *lagWatch) isUnseen(t *step.Task) bool {
+// hasBrokersBehind reports whether brokers are behind with a task. Either the view lacks the task's write, or the
+// view shows the task in progress while other brokers still do not.
+func (w *lagWatch) hasBrokersBehind(t *step.Task) bool {
 	seen := w.watched[t]
 	if seen == nil {
 		return false
@@ -175,7 +176,7 @@ func (w *lagWatch) askBrokers() {
 		return
 	}
 	some := w.session.SomeBrokers()
-	witness := some[:min(len(some), 1)]
+	witness := some[:min(len(some), 1)] // One broker, if there is any.
 	asked := map[*step.Task][]state.BrokerID{}
 	topics := map[state.BrokerID][]string{}
 	for t := range w.watched {
@@ -220,11 +221,11 @@ func (w *lagWatch) brokersToAsk(t *step.Task, witness []state.BrokerID) []state.
 	if !copiesToBrokers || w.isOverdue(seen.since) {
 		return nil
 	}
-	if w.isUnseen(t) {
+	if w.hasBrokersBehind(t) {
 		return state.Without(v.LiveBrokers(), seen.shownBy)
 	}
 	var brokers []state.BrokerID
-	if !w.isThrottled {
+	if !w.isThrottled { // With a throttle, the receivers have already proved that they are not behind.
 		brokers = v.Live(state.Without(kind.Receivers(t), seen.shownBy))
 	}
 	hasWitness := len(v.Live(seen.shownBy)) > 0

@@ -49,6 +49,7 @@ type loop struct {
 	// lastSweep is when all tasks were last compared with the cluster.
 	lastSweep time.Time
 
+	// quotaReported is when the run last reported that it waits for the controller's quota.
 	quotaReported time.Time
 }
 
@@ -77,8 +78,8 @@ func newLoop(r parts, kinds []step.Kind, answers map[journal.Request]journal.Out
 		tasks := kind.Tasks(r.job.StepsOf(name))
 		for _, t := range tasks {
 			t.Kind = kind
-			if t.Step == nil {
-				t.Unrelated = hasTargets(r.job.Plan)
+			if isOfEarlierRun := t.Step == nil; isOfEarlierRun {
+				t.Unrelated = hasTargets(r.job.Plan) // A run with -target does not wait for such a move.
 				// A move that is not in the plan is only watched. Otherwise a forged journal could make
 				// the run send a request that nobody has reviewed.
 				continue
@@ -134,8 +135,8 @@ func (l *loop) runRounds() error {
 func (l *loop) nextWait() time.Duration {
 	now := l.session.Clock.Now()
 	wait := l.session.Poll.Next(now, session.Latest(l.lastChange, l.settings.Written))
-	wroteSettings := !l.settings.Written.Before(l.session.View.At)
-	return l.session.Poll.Hurry(wait, wroteSettings, l.leaderChanges.UntilRenewal(now))
+	wroteSettingsThisRound := !l.settings.Written.Before(l.session.View.At)
+	return l.session.Poll.Hurry(wait, wroteSettingsThisRound, l.leaderChanges.UntilRenewal(now))
 }
 
 // observeAll reads the cluster for one round. It reads the metadata last, so that the metadata is as fresh
@@ -167,10 +168,10 @@ func (l *loop) finish() error {
 	}
 	for _, q := range l.queues {
 		for _, t := range q.tasks {
-			isWaiting := t.Status == step.Pending && (t.Blocked() || t.Turn == step.FarBack)
+			cannotStartSoon := t.Status == step.Pending && (t.Blocked() || t.Turn == step.FarBack)
 			switch {
 			case t.Finished(): // It is reported below.
-			case isWaiting && !isSweep:
+			case cannotStartSoon && !isSweep:
 				t.Seen = step.StageUnknown // This keeps the task from starting until a later round has checked it.
 			default:
 				l.updateStatus(t, l.check(t))
@@ -236,7 +237,7 @@ func (l *loop) updateStatus(t *step.Task, seen step.Observation) {
 		}
 	case step.StageInProgress:
 		t.SetStatus(step.Submitted)
-		t.Reply = max(t.Reply, step.Confirmed)
+		t.Reply = max(t.Reply, step.Confirmed) // Only Unconfirmed changes. CarriedOut stays.
 		t.MismatchSince = time.Time{}
 		t.WaitFor(cmp.Or(moves.SlowedByPause(l.session, l.job, t), seen.Blocker), now)
 		l.lag.watch(t, nil)
@@ -250,7 +251,7 @@ func (l *loop) updateStatus(t *step.Task, seen step.Observation) {
 		switch {
 		case t.Status == step.Pending:
 			t.MismatchSince = time.Time{}
-		case t.Reply != step.Unconfirmed:
+		case t.Reply != step.Unconfirmed: // Kafka has taken the request, but does not show its effect.
 			l.awaitWrite(t, seen)
 		case t.MismatchLasts(now):
 			l.retry(t, errors.New("its request got no answer"))
@@ -262,7 +263,7 @@ func (l *loop) updateStatus(t *step.Task, seen step.Observation) {
 // unless it is known to be undone or has waited for too long.
 func (l *loop) awaitWrite(t *step.Task, seen step.Observation) {
 	now := l.session.View.At
-	lasts := t.MismatchLasts(now)
+	isPastGracePeriod := t.MismatchLasts(now)
 	t.Late = now.Sub(t.MismatchSince) >= session.LateAfter
 	sightings := l.lag.watch(t, seen.Answers)
 	info := t.Kind.Info()
@@ -272,7 +273,7 @@ func (l *loop) awaitWrite(t *step.Task, seen step.Observation) {
 	isOfEarlierRun := t.Step == nil
 	countsAsUndone := seen.Stage == step.StageNotStarted && (isOfEarlierRun || info.BypassesMetadata)
 	switch {
-	case lasts && (countsAsUndone || sightings.isUndone()):
+	case isPastGracePeriod && (countsAsUndone || sightings.isUndone()):
 		l.failOutdated(t, info.WhyReverted)
 	case l.lag.isOverdue(t.MismatchSince):
 		l.failOutdated(t, whyNotVerified(sightings, seen.Why))
@@ -304,7 +305,7 @@ func (l *loop) awaitAgreement(t *step.Task, seen step.Observation) {
 func (l *loop) fail(t *step.Task, why string, remedies ...diag.Remedy) {
 	t.Fail(why)
 	t.Remedies = remedies
-	if t.Step == nil {
+	if isOfEarlierRun := t.Step == nil; isOfEarlierRun {
 		return
 	}
 	l.session.Emit(event.Event{
@@ -321,7 +322,7 @@ func (l *loop) fail(t *step.Task, why string, remedies ...diag.Remedy) {
 	deleted := t.Topic != "" && l.session.View.Topic(t.Topic) == nil
 	for _, other := range l.tasks {
 		if other.Address == t.Address && (other.Status == step.Pending || deleted) {
-			other.Fail("")
+			other.Fail("") // Only the task that caused the failure has a reason.
 		}
 	}
 }
@@ -329,7 +330,7 @@ func (l *loop) fail(t *step.Task, why string, remedies ...diag.Remedy) {
 // failOutdated gives up on a task because the cluster is no longer as the plan assumes. Such a task needs
 // a new plan, since resuming would fail in the same way.
 func (l *loop) failOutdated(t *step.Task, why string, remedies ...diag.Remedy) {
-	t.FailAs(step.Outdated, why)
+	t.FailAs(step.Outdated, why) // This comes first, because fail keeps the status of a finished task.
 	l.fail(t, why, remedies...)
 }
 
@@ -370,6 +371,7 @@ func (l *loop) start() error {
 		if tasks, err = l.failUnconsented(tasks); err != nil {
 			return err
 		}
+		// The gates have used one broker's view. A task waits for a later round unless a second read confirms its ISRs.
 		tasks = session.ConfirmedByOthers(l.session, tasks, func(t *step.Task) string { return t.Topic })
 		if err := l.send(q.kind, tasks); err != nil {
 			return err
@@ -461,7 +463,7 @@ func (l *loop) send(kind step.Kind, tasks []*step.Task) error {
 		outcome := session.OutcomeOf(err)
 		switch {
 		case t.Reply != step.Unconfirmed: // Kafka has taken the request.
-		case outcome == session.Unanswered:
+		case outcome == session.Unanswered: // It may have been carried out. If not, updateStatus retries it later.
 			transient = err
 		case errors.Is(err, kerr.ThrottlingQuotaExceeded):
 			overQuota = append(overQuota, t)
@@ -519,7 +521,8 @@ func (l *loop) mayBeStaleCordon(t *step.Task, err error) bool {
 	}
 	patience := session.MetadataGracePeriod
 	uncordons := func(s *plans.Step) bool { return !*s.Cordon }
-	if len(l.session.Recorded.Lifted) > 0 || slices.ContainsFunc(l.job.StepsOf(plans.Cordon), uncordons) {
+	hasLiftedCordon := len(l.session.Recorded.Lifted) > 0
+	if hasLiftedCordon || slices.ContainsFunc(l.job.StepsOf(plans.Cordon), uncordons) {
 		patience = state.LagTimeout // The broker must first learn of the removal, and its metadata can lag.
 	}
 	return t.Retries == 0 || l.session.Clock.Now().Sub(t.FirstTry) < patience
@@ -543,15 +546,15 @@ func (l *loop) postpone() {
 			continue
 		}
 		hasTimedOut := l.session.View.At.Sub(t.BlockedSince) >= l.job.Limits.GateTimeout.Duration()
-		overdue := t.Blocker.Lasting || (hasTimedOut && !t.Blocker.IsLag()) // Lag has its own timeout. See lag.go.
+		stopsWaiting := t.Blocker.Lasting || (hasTimedOut && !t.Blocker.IsLag()) // Lag has its own timeout. See lag.go.
 		// A blocker counts as a change only the first time that it postpones a task. Otherwise a gate that
 		// keeps opening and closing would keep the run alive forever.
-		if overdue && !t.Postponed && !slices.Contains(t.PostponedBy, t.Blocker.Key()) {
+		if stopsWaiting && !t.Postponed && !slices.Contains(t.PostponedBy, t.Blocker.Key()) {
 			t.PostponedBy = append(t.PostponedBy, t.Blocker.Key())
 			postponed = append(postponed, t)
 			l.lastChange = l.session.View.At
 		}
-		t.Postponed = overdue
+		t.Postponed = stopsWaiting
 	}
 	reportPostponed(l.session, lists.Filter(postponed, func(t *step.Task) bool { return !t.Unrelated }))
 	l.dependencies.update()

@@ -20,7 +20,7 @@ type Options struct {
 	Env
 	// Plan is the plan to apply. It is required, except with Resume, which takes the plan from the journal.
 	Plan *plans.Plan
-	// Live is the cluster as the caller has read it while it held the lock, or nil. Run does not read the
+	// Live is a snapshot that the caller has taken while holding the lock, or nil. Run does not read the
 	// cluster again for its preflight if Live is only seconds old.
 	Live *state.Snapshot
 	// Resume continues the unfinished plan in the journal.
@@ -74,11 +74,11 @@ type Result struct {
 	Exit Exit `json:"exit"`
 	// Counts sums up what all runs of this plan have carried out.
 	Counts plans.Summary `json:"counts"`
-	// Already sums up the changes that the cluster had before ballast sent them.
+	// Already sums up the planned changes that ballast found already in place.
 	Already plans.Summary `json:"already"`
 	// Elapsed is how many seconds all runs of this plan have taken together.
 	Elapsed float64 `json:"elapsed_seconds"`
-	// Earlier is the part of Elapsed that earlier runs have taken.
+	// Earlier is the part of Elapsed that was spent in earlier runs.
 	Earlier float64 `json:"-"`
 	// Wrote is true if this run has sent a write to the cluster.
 	Wrote bool       `json:"-"`
@@ -140,7 +140,7 @@ type Result struct {
 	Outdated bool `json:"-"`
 	// JournalLost is true if the run lost its journal or its lock. Another run may be active.
 	JournalLost bool `json:"-"`
-	// OnlyPostponed is true if the run has done and cleaned up everything except the parts in Deferred.
+	// OnlyPostponed is true if the run has cleaned up, and only the parts in Deferred are left to do.
 	OnlyPostponed bool `json:"-"`
 }
 

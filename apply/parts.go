@@ -10,8 +10,8 @@ import (
 	"ballast/apply/internal/step"
 )
 
-// parts holds the objects that the loop and the kinds of step share during one run. It is only used while
-// they are constructed: each of them keeps the objects that it needs.
+// parts holds the objects that the loop and the kinds of step share during one run. It serves only to construct the
+// loop and the kinds, which each keep the objects that they need.
 type parts struct {
 	session       *session.Session
 	job           *step.Job
@@ -25,11 +25,11 @@ type parts struct {
 func newParts(s *session.Session, o Options) parts {
 	job := step.NewJob(s, o.Plan, o.Throttle)
 	s.Poll = session.NewPoller(s.View, o.Plan, o.Foresee)
-	unhealthy := health.Baseline(job.Initial)
+	problemsBeforeFirstWrite := health.Baseline(job.Initial)
 	if o.Resume {
-		unhealthy = s.Recorded.Begin.Baseline
+		problemsBeforeFirstWrite = s.Recorded.Begin.Baseline
 	}
-	h := health.New(s, job, unhealthy)
+	h := health.New(s, job, problemsBeforeFirstWrite)
 	return parts{
 		session:       s,
 		job:           job,

@@ -88,6 +88,7 @@ func Unpause(ctx context.Context, e Env) (UnpauseResult, error) {
 		return UnpauseResult{}, err
 	}
 	defer s.End()
+	// Check first without the lock: if there is no pause, there is no need to wait for a running apply.
 	recorded, err := s.Journal.Read(s.ReadCtx)
 	if err != nil || recorded.PauseAt(s.Clock.Now()) == nil {
 		return UnpauseResult{}, err
@@ -99,10 +100,11 @@ func Unpause(ctx context.Context, e Env) (UnpauseResult, error) {
 	if pause == nil {
 		return UnpauseResult{}, nil
 	}
-	if err := s.Record(journal.Record{Kind: journal.KindPause, Pause: &journal.Pause{}}); err != nil {
+	noPause := &journal.Pause{}
+	if err := s.Record(journal.Record{Kind: journal.KindPause, Pause: noPause}); err != nil {
 		return UnpauseResult{}, err
 	}
-	live, _ := s.Cluster.Metadata(s.ReadCtx, nil) // It only improves the advice.
+	live, _ := s.Cluster.Metadata(s.ReadCtx, nil) // The metadata only improves Next, so an error is harmless.
 	return UnpauseResult{Lifted: pause, Next: s.Recorded.NextCommand(live)}, nil
 }
 

@@ -106,7 +106,7 @@ func CheckPlan(p *plans.Plan) error {
 		return &Refusal{Code: "errored_plan", Summary: "This plan has errors and cannot be applied", Next: next}
 	}
 	var losses []string
-	blocks := map[string][]string{} // indexed by the consent line that the blocks need
+	blocksByLine := map[string][]string{} // The key is the line that would give consent in these blocks.
 	for _, c := range plans.ChangesWithoutConsent(p) {
 		for _, edit := range c.Config {
 			if edit.LosesData() {
@@ -118,18 +118,18 @@ func CheckPlan(p *plans.Plan) error {
 			block += " (" + c.Source.Place() + ")"
 		}
 		line := c.NeededConsent().Line()
-		blocks[line] = append(blocks[line], block)
+		blocksByLine[line] = append(blocksByLine[line], block)
 	}
 	for _, c := range plans.ValueChangesWithoutConsent(p) {
 		for _, v := range lists.Filter(c.Values, func(v plans.ValueEdit) bool { return len(v.Losses) > 0 }) {
 			losses = append(losses, v.Name+" deletes "+v.LossWords())
 		}
 		line := c.NeededConsent().Line()
-		blocks[line] = append(blocks[line], fmt.Sprintf("%s (%s)", c.Entity.Words(), c.Source.Place()))
+		blocksByLine[line] = append(blocksByLine[line], fmt.Sprintf("%s (%s)", c.Entity.Words(), c.Source.Place()))
 	}
 	const maxRemedies = 10
-	remedies := lists.Map(slices.Sorted(maps.Keys(blocks)), func(line string) diag.Remedy {
-		return diag.Remedy{Purpose: "If you agree to the loss", In: phrase.List("%s", blocks[line]), Declare: line}
+	remedies := lists.Map(slices.Sorted(maps.Keys(blocksByLine)), func(line string) diag.Remedy {
+		return diag.Remedy{Purpose: "If you agree to the loss", In: phrase.List("%s", blocksByLine[line]), Declare: line}
 	})
 	return session.RefuseIfAny(losses, "data_loss", "This plan deletes records, and the configuration does not allow it",
 		"", remedies[:min(len(remedies), maxRemedies)]...)
@@ -143,9 +143,10 @@ func (p preflight) approved() error {
 	return p.options.Approve(p.job.Plan, p.job.Initial.Snapshot)
 }
 
-// notStale refuses a plan if the cluster has changed in a way that matters to it. If ballast has lowered a
-// min ISR temporarily, the plan is compared with the value from before, unless the plan itself assumes the
-// lowered value.
+// notStale refuses a plan if the cluster has changed in a way that matters to it.
+//
+// A hold is a min ISR that ballast has lowered temporarily. It does not count as a change, so the plan is compared
+// with the value from before the hold. The exception is a plan that itself assumes the lowered value.
 func (p preflight) notStale() error {
 	unknownToPlan := lists.Filter(p.session.Recorded.SortedSettings(), func(s temporary.Setting) bool {
 		assumed := p.job.Plan.Assumptions.Overrides[s.Of][s.Name]
@@ -277,7 +278,8 @@ func (p preflight) warnOfLeftovers() {
 	ofRefills := temporary.RefillThrottles(live)
 	throttles := lists.Filter(temporary.Throttles(live), func(key temporary.Key) bool {
 		_, limitsRefill := ofRefills[key]
-		return !limitsRefill && p.session.Recorded.Setting(key) == nil
+		isInJournal := p.session.Recorded.Setting(key) != nil
+		return !limitsRefill && !isInJournal
 	})
 	if len(throttles) == 0 || p.job.Plan.Hosted() { // A hosted cluster can set throttles for its own moves.
 		return
@@ -287,7 +289,8 @@ func (p preflight) warnOfLeftovers() {
 		diag.Remedy{Purpose: "If no move needs them, run", Command: phrase.ClearThrottlesCommand})
 	low, inherited := temporary.LowMinISRs(live)
 	for _, t := range low {
-		if slices.Contains(throttles, temporary.TopicKey(t.Name, state.FollowerList)) {
+		hasLeftoverThrottle := slices.Contains(throttles, temporary.TopicKey(t.Name, state.FollowerList))
+		if hasLeftoverThrottle {
 			key := temporary.MinISRKey(t.Name)
 			p.session.Warn("%s is below the inherited %d. "+
 				"If an earlier apply has lowered it, restore it after the topic's moves: %s",

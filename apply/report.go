@@ -33,7 +33,8 @@ func reportSent(s *session.Session, info step.Info, tasks []*step.Task, transien
 	}
 	accepted := lists.Filter(tasks, func(t *step.Task) bool { return t.Reply != step.Unconfirmed })
 	partitions := step.PartitionsOf(accepted)
-	if info.Started == "" || len(partitions) == 0 {
+	isQuick := info.Started == "" // Only slow kinds of steps have a word for their start, such as "Moving".
+	if isQuick || len(partitions) == 0 {
 		return
 	}
 	e := event.Event{Kind: event.Submitted, StepKind: info.Kind, Partitions: partitions}
@@ -61,6 +62,7 @@ func (b *Batches) add(batch event.Batch) *event.Batch {
 	b.Count++
 	batch.Number = b.Count
 	passed := lists.Set(slices.Concat(b.Gates, batch.Gates))
+	// Filtering the list of all gates keeps them in their usual order.
 	b.Gates = lists.Filter(plans.GatesBeforeMoves, func(g string) bool { return passed[g] })
 	return &batch
 }
@@ -145,7 +147,9 @@ const reportWaitsAfter = 3 * time.Second
 // waitReporter reports what the tasks wait for. It emits an event when a new blocker appears, when the
 // last one ends, and every 30 seconds in between.
 type waitReporter struct {
+	// reported is when the last event about a wait was emitted.
 	reported time.Time
+	// blockers has the keys of the blockers that the previous call of report found.
 	blockers map[string]bool
 	// longest has the longest wait at each gate, in seconds.
 	longest map[string]float64
@@ -158,6 +162,7 @@ func (w *waitReporter) measureGates(now time.Time, blockers []event.Blocker) {
 	reportedSince := map[string]time.Time{}
 	for _, b := range blockers {
 		reportedSince[b.Gate] = cmp.Or(w.reportedSince[b.Gate], now)
+		// A wait is first reported when it is already reportWaitsAfter old.
 		closedFor := reportWaitsAfter + now.Sub(reportedSince[b.Gate])
 		if w.longest == nil {
 			w.longest = map[string]float64{}
@@ -210,7 +215,7 @@ func blockersOf(now time.Time, tasks []*step.Task) []event.Blocker {
 				index[b.Key()] = i
 				out = append(out, *b)
 			}
-			out[i].Partitions++
+			out[i].Partitions++ // This field counts waiting tasks of any kind.
 			out[i].Seconds = max(out[i].Seconds, now.Sub(t.BlockedSince).Seconds())
 		}
 	}

@@ -25,7 +25,7 @@ import (
 // the journal how the run ended. The argument stop is the reason why the loop ended early, or nil.
 func finishRun(l *loop, o Options, stop error) Result {
 	l.session.Stopping = true
-	// -ignore-pause ends with its run, so the copies that continue are slowed again.
+	// -ignore-pause lasts only for this run. So the journal's pause applies again, and slows the copies that continue.
 	l.session.Pause = cmp.Or(l.session.Pause, l.session.Recorded.PauseAt(l.session.Clock.Now()))
 	writable := !l.session.JournalLost && l.session.Ctx.Err() == nil
 	if writable {
@@ -35,7 +35,9 @@ func finishRun(l *loop, o Options, stop error) Result {
 			l.checkOnceMore()
 		}
 		stop = l.cleanUp(stop)
-		stop = cmp.Or(stop, l.settings.PrepareToStop(l.wantedSettings()), l.settings.ReleaseAll(l.wantedSettings()))
+		prepareErr := l.settings.PrepareToStop(l.wantedSettings())
+		releaseErr := l.settings.ReleaseAll(l.wantedSettings())
+		stop = cmp.Or(stop, prepareErr, releaseErr)
 	}
 	if lost := l.settings.LostThrottles(); len(lost) > 0 && stop != nil {
 		stop = fmt.Errorf("copies in progress are not throttled as planned, because %s is not ballast's value. %w",
@@ -98,7 +100,8 @@ func (res *Result) omitUnrelatedMoves() {
 // checkOnceMore is for a run that stops early. It finishes the tasks that have ended since the last round. It ignores
 // errors, because the run reports only its first reason to stop.
 func (l *loop) checkOnceMore() {
-	if err := l.session.Observe(0); err == nil {
+	const noRetry = 0
+	if err := l.session.Observe(noRetry); err == nil {
 		_ = l.finish()
 	}
 }
@@ -138,7 +141,7 @@ func (res *Result) endPlan(l *loop, o Options) error {
 	if live := res.verify(l.session, o.AwaitAgreement); live != nil {
 		res.Drained = reportDrained(l.session, res.Plan, live)
 	}
-	// These reads can take seconds. In that time, a broker can come back with a throttle that could
+	// The verification can take seconds. In that time, a broker can come back with a throttle that could
 	// not be removed while it was down.
 	if err := l.settings.ReleaseAll(wanted); err != nil {
 		return err
@@ -182,7 +185,7 @@ func (res *Result) listUnfinished(l *loop, stoppedEarly bool) {
 		case needsTaskOfSamePartition: // The partition is already listed for t.UnmetNeed.
 		case t.Postponed, t.UnmetNeed != nil:
 			res.Deferred = appendLeft(res.Deferred, t.Left())
-		case t.Status != step.Submitted:
+		case t.Status != step.Submitted: // A submitted task is in progress, so it does not count as left.
 			res.Left = appendLeft(res.Left, t.Left())
 		}
 	}
@@ -238,8 +241,8 @@ type topicOutcome struct {
 	configs         int  // The number of configs that have their planned values.
 }
 
-// count fills in Counts and Already, in the same units as the plan's summary. If ballast has carried out
-// the whole plan, Counts equals that summary.
+// count fills in Counts with the work that runs of this plan have done, and Already with the work that needed no
+// request. If ballast has carried out the whole plan, Counts equals the plan's summary.
 func (res *Result) count(v *session.View, tasks []*step.Task) {
 	res.Counts.TopicsUnchanged = res.Plan.Summary.TopicsUnchanged
 	res.Counts.TopicsUnmanaged = res.Plan.Summary.TopicsUnmanaged

@@ -39,15 +39,16 @@ func Run(ctx context.Context, o Options) (Result, error) {
 	if err != nil {
 		return Result{Exit: ExitRefused, Elapsed: s.Elapsed().Seconds()}, err
 	}
-	hasWork := o.Resume || !l.job.Plan.Empty() || s.Recorded.Outstanding()
+	hasLeftovers := s.Recorded.Outstanding() // An earlier run may have left moves or temporary settings.
+	hasWork := o.Resume || !l.job.Plan.Empty() || hasLeftovers
 	if hasWork {
 		s.Emit(event.Event{Kind: event.Started, Steps: len(l.job.Plan.Steps), Message: startMessage(l.job.Plan, l.health)})
 	}
-	if len(l.tasks) == 0 && !s.Recorded.Outstanding() {
+	if len(l.tasks) == 0 && !hasLeftovers {
 		return finishRun(l, o, nil), nil
 	}
-	stop := s.LimitTo(o.MaxDuration, l.runRounds)
-	return finishRun(l, o, stop), nil
+	stopReason := s.LimitTo(o.MaxDuration, l.runRounds)
+	return finishRun(l, o, stopReason), nil
 }
 
 // prepare does everything before the first write to the cluster. It takes the lock, reads the cluster,
@@ -90,8 +91,8 @@ func initialSnapshot(s *session.Session, o Options) (*state.Snapshot, error) {
 	return s.Cluster.Snapshot(s.ReadCtx)
 }
 
-// resume sets o.Plan to the unfinished plan in the journal. It also sets a nil o.Throttle to the earlier run's
-// -throttle, if that was lower than the configured throttle.
+// resume sets o.Plan to the unfinished plan in the journal. A run without -throttle also takes over the earlier
+// run's -throttle, if that was lower than the configured throttle.
 func resume(s *session.Session, o *Options) (err error) {
 	begin := s.Recorded.Begin
 	seeWhatIsLeft := diag.Remedy{Purpose: "To see what is left", Command: phrase.PlanCommand}
@@ -158,8 +159,8 @@ func recordStart(s *session.Session, job *step.Job, o Options) error {
 	if o.Resume {
 		return s.Record(journal.Record{Kind: journal.KindResume, Holder: &s.Holder})
 	}
-	suspended := suspendedPlans(s, job.Plan)
-	if len(job.Plan.Steps)+len(suspended) == 0 && !s.Recorded.Outstanding() {
+	suspended := suspendedPlans(s, job.Plan) // These unfinished plans stay in the journal while this one runs.
+	if len(job.Plan.Steps) == 0 && len(suspended) == 0 && !s.Recorded.Outstanding() {
 		return nil
 	}
 	plan, err := journal.EncodePlan(job.Plan)

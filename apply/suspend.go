@@ -28,21 +28,21 @@ func suspendedPlans(s *session.Session, plan *plans.Plan) []journal.Suspended {
 		Throttle: begin.Throttle,
 		Baseline: begin.Baseline,
 	}
-	changes := lists.Set(lists.Map(plan.Changes, func(c plans.Change) string { return c.Topic }))
+	changedTopics := lists.Set(lists.Map(plan.Changes, func(c plans.Change) string { return c.Topic }))
 	var kept []journal.Suspended
 	for _, earlier := range append(slices.Clone(begin.Suspended), latest) {
-		p, err := earlier.Begin().DecodePlan(s.Journal.Name())
-		if err != nil || replaces(plan, p) {
+		earlierPlan, err := earlier.Begin().DecodePlan(s.Journal.Name())
+		if err != nil || replaces(plan, earlierPlan) {
 			continue
 		}
-		for _, c := range p.Changes {
-			if len(c.Config) == 0 && changes[c.Topic] {
+		for _, c := range earlierPlan.Changes {
+			if len(c.Config) == 0 && changedTopics[c.Topic] {
 				// The new plan can change this topic's configs. The suspended plan changes none of them,
 				// so it must not become stale because of that.
-				delete(p.Assumptions.Overrides, c.Topic)
+				delete(earlierPlan.Assumptions.Overrides, c.Topic)
 			}
 		}
-		earlier.Plan, err = journal.EncodePlan(p)
+		earlier.Plan, err = journal.EncodePlan(earlierPlan)
 		if err == nil {
 			kept = append(kept, earlier)
 		}
@@ -50,11 +50,12 @@ func suspendedPlans(s *session.Session, plan *plans.Plan) []journal.Suspended {
 	return kept
 }
 
-// replaces reports whether the new plan covers all the work of an earlier plan. The plan of a merge (Scope.ByKeys)
+// replaces reports whether the new plan covers all the work of an earlier plan. The plan of a merge
 // always replaces the plan of an earlier merge, whose unfinished work stays in the journal as pending changes.
 func replaces(plan, earlier *plans.Plan) bool {
-	if plan.Scope.ByKeys {
-		return earlier.Scope.ByKeys
+	isMerge, isEarlierMerge := plan.Scope.ByKeys, earlier.Scope.ByKeys
+	if isMerge {
+		return isEarlierMerge
 	}
 	for address := range earlier.Work() {
 		if !plan.Scope.HasAll(address) {

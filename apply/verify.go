@@ -31,8 +31,8 @@ type Verified struct {
 	ThrottlesRemoved bool `json:"throttles_removed"`
 }
 
-// verify compares the plan's request with the cluster, and sets Remainder and Verified. It returns the cluster, or nil
-// if that cannot be read.
+// verify compares what the plan asks for with the cluster. It lists the differences in Remainder, and counts the
+// matches in Verified. It returns a snapshot, or nil if the cluster cannot be read.
 func (res *Result) verify(s *session.Session, awaitAgreement func(context.Context, []string)) *state.Snapshot {
 	plan := res.Plan
 	if len(plan.Steps) == 0 {
@@ -51,7 +51,7 @@ func (res *Result) compareUntilSettled(s *session.Session) *state.Snapshot {
 	const longestWait = 2 * time.Second
 	expected := lists.Set(lists.Map(res.Plan.Unmet, plans.Unmet.String))
 	isSurprise := func(u plans.Unmet) bool { return u.State != plans.Temporary && !expected[u.String()] }
-	brokers := settling{began: s.Clock.Now()}
+	surprises := settling{began: s.Clock.Now()}
 	wait := session.ShortestWait
 	for try := 1; ; try++ {
 		isRetry := try > 1
@@ -59,7 +59,7 @@ func (res *Result) compareUntilSettled(s *session.Session) *state.Snapshot {
 		if !slices.ContainsFunc(res.Remainder, isSurprise) {
 			return live
 		}
-		isFinal := brokers.ask(s, res, isSurprise)
+		isFinal := surprises.askBrokers(s, res, isSurprise)
 		if isFinal || s.Sleep(wait) != nil {
 			return live
 		}
@@ -94,9 +94,9 @@ type settling struct {
 	lag        session.LagReporter
 }
 
-// ask asks the brokers about the surprises of a result, and marks these as unverified if the brokers disagree.
+// askBrokers checks the surprises of a result, and marks conflicts among them as unverified if the brokers disagree.
 // It reports whether the result is final, because it has settled or because the time is up.
-func (st *settling) ask(s *session.Session, res *Result, isSurprise func(plans.Unmet) bool) (isFinal bool) {
+func (st *settling) askBrokers(s *session.Session, res *Result, isSurprise func(plans.Unmet) bool) (isFinal bool) {
 	waited := s.Clock.Now().Sub(st.began)
 	if brokersDisagree(s, res.Plan, lists.Filter(res.Remainder, isSurprise)) {
 		st.agreements = 0
@@ -146,6 +146,7 @@ func withResults(s *session.Session, plan *plans.Plan, live *state.Snapshot) *st
 		kinds := lists.Map(plan.Values, func(c plans.ValueChange) *state.ValueKind { return c.Kind() })
 		_ = s.Cluster.AddValues(s.ReadCtx, live, slices.Compact(kinds))
 	}
+	// A min ISR that ballast has lowered temporarily must not count as a difference.
 	return temporary.WithoutHolds(live, s.Recorded.SortedSettings())
 }
 
@@ -182,12 +183,12 @@ func addConfigs(s *session.Session, plan *plans.Plan, live *state.Snapshot) {
 		for _, key := range ofResource {
 			configs[key.Name] = shown[key].Effective
 		}
-		resource := ofResource[0]
-		if id, isBroker := resource.Broker(); isBroker {
+		anyKey := ofResource[0] // All of them belong to the same topic or broker.
+		if id, isBroker := anyKey.Broker(); isBroker {
 			if b := live.Broker(id); b != nil {
 				b.Config = configs
 			}
-		} else if t := live.Topic(resource.Of); t != nil {
+		} else if t := live.Topic(anyKey.Of); t != nil {
 			t.Config = configs
 		}
 	}

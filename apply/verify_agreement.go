@@ -16,28 +16,29 @@ import (
 // A step succeeds only after a broker has shown its result. So if no broker shows the result now, somebody has undone
 // the step. But if the brokers disagree, some of them may only be behind.
 
-// brokersDisagree reports whether the brokers that answer differ in what they show of the given entries.
-func brokersDisagree(s *session.Session, plan *plans.Plan, entries []plans.Unmet) bool {
-	isListed := lists.Set(lists.Map(entries, func(u plans.Unmet) plans.Address { return u.Address }))
+// brokersDisagree reports whether the brokers that answer differ in what they show of the missing results.
+func brokersDisagree(s *session.Session, plan *plans.Plan, missing []plans.Unmet) bool {
+	isMissing := lists.Set(lists.Map(missing, func(u plans.Unmet) plans.Address { return u.Address }))
 	var topics []string
 	var configs []temporary.Key
 	var values []*plans.ValueChange
 	var acls []state.ACL
 	for e := range plan.Edits() {
 		switch {
-		case !isListed[e.Address]: // It is not in doubt.
+		case !isMissing[e.Address]:
+			continue
 		case e.Config != nil:
 			topics = append(topics, e.Topic())
 			configs = append(configs, temporary.TopicKey(e.Topic(), e.Item))
-		case e.Change != nil:
+		case e.Change != nil: // This is any other edit of a topic.
 			topics = append(topics, e.Topic())
 		case e.Value != nil:
-			values = append(values, e.Values)
+			values = append(values, e.Values) // e.Values is the whole change that e.Value is part of.
 		case e.ACL != nil:
 			acls = append(acls, *e.ACL)
 		}
 	}
-	hasDrain := slices.ContainsFunc(entries, func(u plans.Unmet) bool { return u.Field == plans.FieldDrain })
+	hasDrain := slices.ContainsFunc(missing, func(u plans.Unmet) bool { return u.Field == plans.FieldDrain })
 	concernsReplicas := hasDrain || len(topics) > 0
 	if hasDrain {
 		topics = nil // A drain concerns all topics, and nil stands for all.

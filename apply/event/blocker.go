@@ -35,7 +35,7 @@ type Blocker struct {
 	AwaitsMove bool `json:"-"`
 	// More lists further reasons why the same gate is closed.
 	More []*Blocker `json:"-"`
-	// Until is the time up to which a health problem keeps blocking moves, even if it has ended.
+	// Until is the time up to which a health problem keeps blocking moves, even if the problem has ended.
 	Until time.Time `json:"-"`
 }
 

@@ -37,17 +37,17 @@ type Checkpoint struct {
 // last begin record added up to.
 type progress struct {
 	Begin    *Begin                 `json:"begin,omitempty"`
-	Complete bool                   `json:"complete,omitempty"`
-	Holder   Holder                 `json:"holder"` // This is the holder of the last run in the history.
+	Complete bool                   `json:"complete,omitempty"` // The plan has ended. This is State.ended.
+	Holder   Holder                 `json:"holder"`             // This is the holder of the last run in the history.
 	Since    time.Time              `json:"since"`
 	Spent    time.Duration          `json:"spent_ns,omitempty"`
 	Note     string                 `json:"note,omitempty"`
 	Pace     *throttle.Pace         `json:"pace,omitempty"`
-	Ended    []state.TopicPartition `json:"ended,omitempty"`
+	Ended    []state.TopicPartition `json:"ended,omitempty"` // The moves of these partitions ended as planned.
 	Cancels  []plans.Move           `json:"cancels,omitempty"`
 	Outcomes []requestOutcome       `json:"outcomes,omitempty"`
 	Restored []temporary.Key        `json:"restored,omitempty"` // These settings have Setting.Restored set.
-	Finished []finished             `json:"finished,omitempty"`
+	Finished []finished             `json:"finished,omitempty"` // These moves and settings were removed recently.
 }
 
 // requestOutcome is an entry of State.Outcomes.

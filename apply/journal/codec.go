@@ -62,7 +62,7 @@ func Encode(r Record) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	return append(header(body), body[len("{"):]...), nil
+	return append(header(body), body[len("{"):]...), nil // The header already has the opening brace.
 }
 
 // verifiedBody returns the JSON of a line without the member "sum", or an error if the checksum is wrong.
@@ -98,7 +98,7 @@ func Decode(line []byte) (Record, error) {
 // another kind has such content.
 func (r *Record) checkContent() error {
 	hasContent := map[Kind]bool{KindBegin: r.Begin != nil, KindWrite: r.Write != nil, KindAnswer: r.Answer != nil}
-	if has, needed := hasContent[r.Kind]; needed && !has {
+	if has, kindNeedsContent := hasContent[r.Kind]; kindNeedsContent && !has {
 		return fmt.Errorf("it is a %s record without its content", r.Kind)
 	}
 	for kind, has := range hasContent {

@@ -96,7 +96,8 @@ type OpenChange struct {
 	Copying bool `json:"copying,omitempty"`
 	// Postponed is true if a job has already failed because a gate of apply postponed the change.
 	Postponed bool `json:"postponed,omitempty"`
-	// Refused is true if Kafka refused the change in the last job. A command without write access cannot find that out.
+	// Refused is true if Kafka refused the change in the last job. It is stored for commands without write
+	// access, which cannot ask Kafka themselves.
 	Refused bool `json:"refused,omitempty"`
 	// Sent lists the requests for the change whose outcome no run has seen.
 	Sent []Sent `json:"sent,omitempty"`
@@ -145,12 +146,12 @@ type cursorChange struct {
 
 // applyTo returns the cursor that results from applying c to the given cursor.
 func (c *cursorChange) applyTo(before Cursor) Cursor {
-	removed := lists.Set(c.Closed)
+	closedOrReplaced := lists.Set(c.Closed)
 	for _, open := range c.To.Open {
-		removed[open.Key] = true
+		closedOrReplaced[open.Key] = true
 	}
 	after := c.To
-	after.Open = lists.Filter(before.Open, func(k OpenChange) bool { return !removed[k.Key] })
+	after.Open = lists.Filter(before.Open, func(k OpenChange) bool { return !closedOrReplaced[k.Key] })
 	after.Open = append(after.Open, c.To.Open...)
 	slices.SortFunc(after.Open, func(a, b OpenChange) int { return a.Compare(b.Key) })
 	return after
@@ -267,7 +268,7 @@ func (s *State) addCursors(r Record) {
 // only when it has ended.
 func (s *State) requestsIn(r Record) (sent, over, succeeded map[Request]bool) {
 	sent, over, succeeded = map[Request]bool{}, map[Request]bool{}, map[Request]bool{}
-	w := s.Last.Write
+	w := s.Last.Write // If r is an answer, it belongs to this write.
 	switch {
 	case r.Write != nil:
 		for _, item := range r.Write.Items {
@@ -276,11 +277,11 @@ func (s *State) requestsIn(r Record) (sent, over, succeeded map[Request]bool) {
 	case r.Answer != nil && w != nil:
 		for i, item := range w.Items {
 			outcome := r.Answer.of(i)
-			isDone := outcome == Accepted && w.Op != opReassign
-			if isDone || outcome == Refused {
+			hasSucceeded := outcome == Accepted && w.Op != opReassign
+			if hasSucceeded || outcome == Refused {
 				request := Request{w.Op, item}
 				over[request] = true
-				succeeded[request] = isDone
+				succeeded[request] = hasSucceeded
 			}
 		}
 	case r.Kind == KindEnded, r.Kind == KindLost:
@@ -320,7 +321,8 @@ func (k *OpenChange) noteSent(sent, over map[Request]bool, at time.Time) {
 	}
 }
 
-// advance removes the requests that have succeeded from Awaits. It reports whether the change is now done.
+// advance removes the requests that have succeeded from Awaits. For a change of the replication factor, it adds
+// the partitions of finished moves to Closed. It reports whether the whole change is now done.
 func (k *OpenChange) advance(succeeded map[Request]bool) (closed bool) {
 	if !slices.ContainsFunc(k.Awaits, func(r Request) bool { return succeeded[r] }) {
 		return false

@@ -60,23 +60,25 @@ func (f *file) Name() string { return f.path }
 
 func (f *file) Topic() string { return "" }
 
+// Session returns 0, because the operating system releases a file lock as soon as its holder dies.
 func (f *file) Session() time.Duration { return 0 }
 
 // checkPaths returns an error if the journal's directory or one of its files is a link, a pipe or a
-// device. Somebody else can put them there, for example with a pull request. A link could redirect writes
+// device. An attacker can plant such a file, for example with a pull request. A link could redirect writes
 // to any other file, and reading a pipe could block forever.
 func (f *file) checkPaths() error {
+	const regularFile fs.FileMode = 0 // A regular file has no type bits.
 	for _, expected := range []struct {
 		path string
 		mode fs.FileMode
 		name string
 	}{
 		{filepath.Dir(f.path), fs.ModeDir, "directory"},
-		{f.path, 0, "regular file"},
-		{f.lock.Path(), 0, "regular file"},
-		{f.lock.holderPath, 0, "regular file"},
-		{f.request.Path(), 0, "regular file"},
-		{f.request.holderPath, 0, "regular file"},
+		{f.path, regularFile, "regular file"},
+		{f.lock.Path(), regularFile, "regular file"},
+		{f.lock.holderPath, regularFile, "regular file"},
+		{f.request.Path(), regularFile, "regular file"},
+		{f.request.holderPath, regularFile, "regular file"},
 	} {
 		if info, err := os.Lstat(expected.path); err == nil && info.Mode().Type() != expected.mode {
 			return fmt.Errorf("%s is not a %s. ballast does not follow symlinks when it opens its journal. "+

@@ -13,7 +13,8 @@ import (
 	"github.com/gofrs/flock"
 )
 
-// This file has the lock of a journal in a local file.
+// This file has the lock of a journal in a local file. There are two file locks. The running command holds file.lock.
+// A command that asks it to stop holds file.request.
 
 // namedLock is a file lock that shows who holds it.
 type namedLock struct {
@@ -50,7 +51,9 @@ func (l namedLock) take(holder []byte) error {
 // that moment would be refused. So it does that only if the last holder may still be running.
 func (l namedLock) holder() (holder []byte, held bool, err error) {
 	holder, _ = os.ReadFile(l.holderPath)
-	if h := holderOf(holder); h.PID == 0 || exitedLocally(h) {
+	last := holderOf(holder)
+	isNamed := last.PID != 0
+	if !isNamed || exitedLocally(last) {
 		return nil, false, nil
 	}
 	probe := flock.New(l.Path(), flock.SetFlag(os.O_RDONLY))
@@ -67,7 +70,8 @@ func exitedLocally(h Holder) bool {
 		return false
 	}
 	p, err := os.FindProcess(h.PID) // On Windows, this fails if the process has ended.
-	return err != nil || errors.Is(p.Signal(syscall.Signal(0)), os.ErrProcessDone)
+	const checkExistence = syscall.Signal(0)
+	return err != nil || errors.Is(p.Signal(checkExistence), os.ErrProcessDone)
 }
 
 func (f *file) Lock(_ context.Context, holder []byte) (err error) {

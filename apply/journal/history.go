@@ -118,13 +118,14 @@ func (h *history) add(r Record) {
 	}
 	// A begin record that only makes a suspended plan resumable again does not start a run. But an empty history gets
 	// an entry even then, because the methods end and History need one.
-	onlyReinstates := r.Kind == KindBegin && r.Begin.Waiting && len(h.runs) > 0
-	starts := (r.Kind == KindBegin && !onlyReinstates) || r.Kind == KindResume
+	onlyReinstates := r.Kind == KindBegin && r.Begin.Waiting
+	needsNoEntry := onlyReinstates && len(h.runs) > 0
+	starts := (r.Kind == KindBegin && !needsNoEntry) || r.Kind == KindResume
 	ends := r.Kind == KindStop || r.Kind == KindEnd
-	// A cancel, or an apply that finds nothing left to do, writes only an end record. It is recognized by
-	// its holder, and gets a separate entry.
-	endsForAnother := ends && r.Holder != nil && !r.Holder.isSame(h.holder)
-	if starts || endsForAnother {
+	// A cancel, or an apply that finds nothing left to do, writes only an end record. Such a run gets its own
+	// entry. Its holder tells it apart from the run before.
+	endsWithoutStart := ends && r.Holder != nil && !r.Holder.isSame(h.holder)
+	if starts || endsWithoutStart {
 		h.start(r)
 	}
 	if ends {
@@ -158,10 +159,11 @@ func (h *history) end(r Record) {
 		run.Reason = fmt.Sprintf("%.*s", maxReason, r.Note)
 		return
 	}
+	lacksChanges := r.Note != "" || len(run.Plan.LeftOut) > 0 // An end record has a note only if changes are missing.
 	switch {
 	case r.Cancelled:
 		run.Result = Cancelled
-	case r.Note != "", len(run.Plan.LeftOut) > 0:
+	case lacksChanges:
 		run.Result = Incomplete
 		run.Reason = fmt.Sprintf("%.*s", maxReason, r.Note)
 	default:

@@ -78,13 +78,13 @@ func (s storedItem) item(op Op) Item {
 		return Item{Address: s.Address, Partition: s.Number}
 	case Op(plans.MoveLogDir):
 		return Item{Address: s.Address, Broker: state.BrokerID(s.Number), Replica: s.Replica}
-	default: // A kind of step that only a newer version knows can have a replica.
+	default: // Replica is kept, because a newer version may use it for a new kind of step.
 		return Item{Address: s.Address, Step: int(s.Number), Replica: s.Replica}
 	}
 }
 
-// storedRequest is the stored form of Request, and of the types that add one field to it. Each such type
-// points one of the pointers below at its extra field, for encoding and for decoding.
+// storedRequest is the stored form of Request. It also serves Sent, Copy and requestOutcome, which each add one field.
+// For example, Sent sets At to the address of its own field, which encode then reads and decode fills.
 type storedRequest struct {
 	Op Op `json:"op"`
 	storedItem

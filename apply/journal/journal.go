@@ -64,8 +64,8 @@ type Journal struct {
 	version int
 	// records identifies the records that state was built from.
 	records fingerprint
-	// current is true if the log was read after Lock, and no write has failed since.
-	current bool
+	// isUpToDate is true if the log was read after Lock, and no write has failed since.
+	isUpToDate bool
 	// nextCheckpointBytes is the size of the records at which to consider the next checkpoint.
 	nextCheckpointBytes int
 
@@ -117,7 +117,7 @@ func (j *Journal) lock(ctx context.Context, h Holder, take func(context.Context,
 	if err != nil {
 		return err
 	}
-	j.current = false
+	j.isUpToDate = false
 	err = take(ctx, who)
 	j.locked = err == nil
 	var held interface{ HeldBy() []byte }
@@ -159,7 +159,7 @@ func (j *Journal) WasHeldByAnother() bool { return j.heldByAnother }
 // With an error, Read returns a separate, empty state. The error is a *DamagedError if a record is
 // invalid.
 func (j *Journal) Read(ctx context.Context) (*State, error) {
-	j.current = false
+	j.isUpToDate = false
 	texts, err := j.log.Records(ctx)
 	if err != nil {
 		return Empty(), err
@@ -178,14 +178,14 @@ func (j *Journal) Read(ctx context.Context) (*State, error) {
 		j.records = records
 	}
 	j.limitRestores(ctx, j.state.Settings)
-	j.current = true
+	j.isUpToDate = true
 	return j.state, nil
 }
 
 // Latest is like Read, but sends no request if j holds the lock and has read the log since locking it. That is safe,
 // because only the holder writes, and each write detects a lost lock. Latest fails as Read does.
 func (j *Journal) Latest(ctx context.Context) (*State, error) {
-	if j.locked && j.current {
+	if j.locked && j.isUpToDate {
 		return j.state, nil
 	}
 	return j.Read(ctx)
@@ -270,7 +270,7 @@ func checkSettings(r Record) error {
 
 // refresh reads the log, unless the state is known to be up to date.
 func (j *Journal) refresh(ctx context.Context) (err error) {
-	if !j.current {
+	if !j.isUpToDate {
 		_, err = j.Read(ctx)
 	}
 	return err
@@ -284,7 +284,7 @@ func (j *Journal) Append(ctx context.Context, r Record) error {
 		return err
 	}
 	if err := j.append(ctx, r); err != nil {
-		j.current = false
+		j.isUpToDate = false
 		return fmt.Errorf("cannot write the journal: %w", err)
 	}
 	return nil
@@ -308,11 +308,13 @@ func (j *Journal) append(ctx context.Context, r Record) error {
 	j.records.add(text)
 	j.state.add(r)
 	// Computing a checkpoint takes time, so it is only tried if the log has grown enough, or after a
-	// record that can make the state smaller. A checkpoint must not separate a write from its answer.
+	// record that can make the state smaller.
 	canShrink := r.Kind == KindBegin || r.Kind == KindEnd || r.Kind == KindCursor
 	hasGrown := j.records.bytes >= j.nextCheckpointBytes
 	isWorthTrying := j.records.bytes >= minSaving && (hasGrown || canShrink)
-	if r.Kind == KindWrite || !isWorthTrying {
+	// A checkpoint must not separate the record of a write to the cluster from the record of Kafka's answer.
+	awaitsAnswer := r.Kind == KindWrite
+	if awaitsAnswer || !isWorthTrying {
 		return nil
 	}
 	return j.checkpoint(ctx, false)
@@ -329,7 +331,8 @@ func (j *Journal) checkpoint(ctx context.Context, force bool) error {
 	if err != nil {
 		return err
 	}
-	neededSaving := max(len(text)/2, minSaving) // To save half of the new size is to save a third of the old size.
+	// A third of the old size is half of the new size: from 300 kB to 200 kB, the saving is 100 kB.
+	neededSaving := max(len(text)/2, minSaving)
 	j.nextCheckpointBytes = len(text) + neededSaving
 	if !force && j.records.bytes < j.nextCheckpointBytes {
 		return nil
@@ -369,14 +372,14 @@ type DamagedError struct {
 }
 
 func (e *DamagedError) Error() string {
-	line := "line"
+	unit := "line"
 	remove := "rename the journal file"
 	if e.Topic != "" {
-		line = "record"
+		unit = "record"
 		remove = fmt.Sprintf("delete the topic %q with kafka-topics", e.Topic)
 	}
 	return fmt.Sprintf("%s, %s %d: %s. Nothing was written. Wait until no move is in progress. Then %s and plan again",
-		e.Name, line, e.Line, e.Why, remove)
+		e.Name, unit, e.Line, e.Why, remove)
 }
 
 // ErrorRemedies lets diag.RemediesOf find the remedies.

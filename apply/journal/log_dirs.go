@@ -16,7 +16,7 @@ func (s *State) addLogDirs(r Record) {
 		for _, move := range r.Write.LogDirMoves {
 			s.LogDirMoves[move.Request()] = move
 		}
-	case r.Answer != nil && s.Last.Write != nil:
+	case r.Answer != nil && s.Last.Write != nil: // An answer directly follows the record of its write.
 		for i, move := range s.Last.Write.LogDirMoves {
 			if r.Answer.of(i) == Refused {
 				delete(s.LogDirMoves, move.Request())

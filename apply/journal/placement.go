@@ -39,7 +39,7 @@ func (s *State) addPlacements(r Record) {
 		}
 	case r.Kind == KindAnswer && s.Last.Write != nil:
 		s.answerPlacements(s.Last.Write, r)
-	case r.Kind == KindEnded, r.Arrived:
+	case r.Kind == KindEnded, r.Arrived: // Arrived marks moves that finished without completing a task of the plan.
 		for _, move := range r.Moves {
 			s.place(move, move.After, r.At)
 		}

@@ -53,14 +53,14 @@ type Record struct {
 	Cursor     *cursorChange             `json:"cursor,omitempty"`
 	Pace       *throttle.Pace            `json:"pace,omitempty"`
 
-	// Pause is set in pause records, and in the checkpoints after one.
+	// Pause is set in a pause record, and in the checkpoints that follow such a record.
 	Pause *Pause `json:"pause,omitempty"`
-	// Moves and LogDirMoves are set in records of the kinds ended and lost.
+	// Moves and LogDirMoves are set in records of KindEnded and KindLost.
 	Moves       []plans.Move       `json:"moves,omitempty"`
 	LogDirMoves []plans.LogDirMove `json:"log_dir_moves,omitempty"`
-	// Arrived is set in a lost record if its moves have finished, but did not complete a task of the plan.
+	// Arrived is set in a record of KindLost if its moves have finished, but did not complete a task of the plan.
 	Arrived bool `json:"arrived,omitempty"`
-	// Note says why the run stopped, in a stop record. In an end record, it says why the run is incomplete.
+	// Note says why the run has stopped (KindStop), or why it is incomplete (KindEnd).
 	Note string `json:"note,omitempty"`
 	// Cancelled is set in an end record if `ballast cancel` has ended the plan.
 	Cancelled bool `json:"cancelled,omitempty"`

@@ -16,7 +16,8 @@ type Retarget struct {
 	state.TopicPartition
 	// Copies lists the new replicas of the earlier move.
 	Copies []state.BrokerID `json:"copies"`
-	// Earlier is the earlier move's target. It is set until Kafka answers, because either move may be running.
+	// Earlier is the earlier move's target. It is cleared when Kafka answers the retarget. Until then, either move
+	// may be running.
 	Earlier []state.BrokerID `json:"earlier,omitempty"`
 }
 

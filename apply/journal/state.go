@@ -26,7 +26,7 @@ type State struct {
 	Placements map[state.TopicPartition]Placement
 	// Settings holds the temporary settings that ballast must restore.
 	Settings map[temporary.Key]temporary.Setting
-	// Cordons holds each broker's value of cordoned.log.dirs from before the last drain that extended it.
+	// Cordons holds each broker's cordoned.log.dirs as it was before a drain last added log dirs to that config.
 	Cordons map[state.BrokerID]string
 	// Lifted holds the value of cordoned.log.dirs of each broker whose cordon a demotion may have lifted.
 	Lifted  map[state.BrokerID]string
@@ -138,14 +138,17 @@ func (s *State) NextCommand(live *state.Snapshot) phrase.Command {
 		return nil
 	}
 	p, err := s.Begin.DecodePlan("")
-	switch {
-	case err != nil:
+	if err != nil {
 		return phrase.PlanCommand
-	case p.Scope.ByKeys:
+	}
+	isMerge := p.Scope.ByKeys
+	targetsSingleSettings := !isMerge && len(p.Scope.Keys) > 0
+	switch {
+	case isMerge:
 		return phrase.ApplyChangedCommand
 	case live == nil || !plans.HasStaleReplicas(p, live):
 		return phrase.ResumeCommand
-	case len(p.Scope.Keys) > 0: // Targeting whole addresses would also reset other settings.
+	case targetsSingleSettings: // Targeting whole addresses would also reset other settings.
 		return phrase.ApplyCommand.With(phrase.TargetFlags(p.Targets)...)
 	}
 	const maxTargets = 10
@@ -180,7 +183,7 @@ func (s *State) add(r Record) {
 	case KindWrite:
 		s.addWrite(r.Write)
 	case KindAnswer:
-		if w := s.Last.Write; w != nil {
+		if w := s.Last.Write; w != nil { // An answer belongs to the record right before it.
 			s.addAnswer(w, r.Answer)
 		}
 	case KindEnded:
@@ -261,9 +264,9 @@ func (s *State) reorderMove(demotion plans.Move) {
 	}
 	m := s.Moves[demotion.Key()]
 	added := state.Without(m.After, m.Before)
-	kept := state.Without(demotion.After, added)
-	leaving := state.Without(m.Before, kept)
-	m.Before = append(kept, leaving...)
+	keptInNewOrder := state.Without(demotion.After, added)
+	leaving := state.Without(m.Before, keptInNewOrder)
+	m.Before = append(keptInNewOrder, leaving...)
 	m.After = demotion.After
 	s.Moves[m.Key()] = m
 }

@@ -11,7 +11,8 @@ type Suspended struct {
 	Baseline Baseline        `json:"baseline"`
 }
 
-// Begin returns the content of a begin record that makes the plan resumable again.
+// Begin returns the content of a begin record that makes the plan resumable again. The record is marked as
+// Waiting, because it starts no run.
 func (s Suspended) Begin() *Begin {
 	return &Begin{Plan: s.Plan, Outline: s.Outline, Throttle: s.Throttle, Baseline: s.Baseline, Waiting: true}
 }

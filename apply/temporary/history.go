@@ -41,11 +41,11 @@ func (h *History) WithShown(record *Setting, shown *string) *Setting {
 	if record == nil || shown == nil {
 		return record
 	}
-	hasForgotten := !slices.Contains(record.Ours, *shown) && h.written[valueOf(record.Key, *shown)]
-	if !hasForgotten {
+	isOnlyInHistory := !slices.Contains(record.Ours, *shown) && h.written[valueOf(record.Key, *shown)]
+	if !isOnlyInHistory {
 		return record
 	}
 	completed := *record
-	completed.Ours = append([]string{*shown}, record.Ours...)
+	completed.Ours = append([]string{*shown}, record.Ours...) // Ours lists the oldest value first.
 	return &completed
 }

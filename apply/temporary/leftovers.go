@@ -72,7 +72,8 @@ func RefillThrottles(s *state.Snapshot) map[Key]state.BrokerID {
 				needed[TopicKey(t.Name, list)] = refilling
 				needed[BrokerKey(throttled, rate)] = refilling
 				if value.Source == state.SourceCluster {
-					needed[Key{Type: state.BrokerResource, Name: rate}] = refilling
+					clusterDefault := Key{Type: state.BrokerResource, Name: rate}
+					needed[clusterDefault] = refilling
 				}
 			}
 		}
@@ -91,12 +92,12 @@ func listedForRefill(
 			p := &t.Partitions[i]
 			for _, refilling := range lists.Filter(p.Replicas, func(id state.BrokerID) bool { return refills[id] }) {
 				for _, id := range p.Replicas {
-					isOnThisSide := id != refilling // The leader list is about the sources.
+					listApplies := id != refilling // The leader list is about the sources.
 					if list == state.FollowerList {
-						isOnThisSide = id == refilling
+						listApplies = id == refilling
 					}
 					isListed := entries["*"] || entries[fmt.Sprintf("%d:%d", p.ID, id)]
-					if isOnThisSide && isListed && !yield(id, refilling) {
+					if listApplies && isListed && !yield(id, refilling) {
 						return
 					}
 				}

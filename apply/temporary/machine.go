@@ -69,16 +69,18 @@ func Set(key Key, record *Setting, want string, seen Observed, attempt Attempt) 
 		return setFirst(key, want, seen, attempt)
 	}
 	next := record.with(want, attempt.Suffix, seen.Own)
+	// Until brokers have confirmed ballast's value, the earlier value counts as lag and not as somebody's change.
 	notShownYet := !attempt.Confirmed && state.SameOverride(seen.Own, record.Prior)
 	changedByOthers := !record.hasWritten(seen.Own) && !notShownYet
 	if changedByOthers {
 		return setAfterChange(*record, want, seen, attempt)
 	}
-	written := !record.Restored && state.SameOverride(record.Latest(), next.Latest())
+	// After a restore, the latest write is the earlier value, and no longer record.Latest.
+	lastWriteIsWanted := !record.Restored && state.SameOverride(record.Latest(), next.Latest())
 	switch {
-	case written && state.SameOverride(seen.Own, next.Latest()):
+	case lastWriteIsWanted && state.SameOverride(seen.Own, next.Latest()):
 		return InPlace, Setting{}
-	case written && attempt.InTransit:
+	case lastWriteIsWanted && attempt.InTransit:
 		return Wait, Setting{}
 	}
 	return Write, next
@@ -167,6 +169,7 @@ func (s Setting) with(want, suffix string, shown *string) Setting {
 		want = withSuffix(want, s.Suffix)
 	}
 	showsOurs := s.IsOurs(shown)
+	// The wanted value moves to the end. Older values with the suffix need no entry, since it marks them as ballast's.
 	isRedundant := func(value string) bool { return value == want || s.hasSuffix(value) }
 	ours := slices.DeleteFunc(slices.Clone(s.Ours), isRedundant)
 	ours = append(ours, want)
@@ -217,10 +220,10 @@ func Release(record Setting, seen Observed, inherited int) Action {
 	case !record.IsMinISR():
 		return Restore
 	}
-	switch restored := record.PriorMinISR(inherited); {
-	case restored == unknownMinISR:
+	switch afterRestore := record.PriorMinISR(inherited); {
+	case afterRestore == unknownMinISR:
 		return Wait
-	case restored < parseCount(*seen.Own):
+	case afterRestore < parseCount(*seen.Own):
 		return Yield
 	}
 	return Restore
@@ -263,7 +266,8 @@ func WithoutHolds(s *state.Snapshot, records []Setting) *state.Snapshot {
 		if record.Prior != nil {
 			prior = &state.ConfigValue{Value: *record.Prior, Source: state.SourceTopic}
 		}
-		if prior != nil && parseCount(prior.Value) > parseCount(t.Config[record.Name].Value) {
+		isLowered := prior != nil && parseCount(prior.Value) > parseCount(t.Config[record.Name].Value)
+		if isLowered {
 			t.TemporaryMinISR, _ = t.MinISR()
 			t.Config = maps.Clone(t.Config)
 			t.Config[record.Name] = *prior

@@ -55,8 +55,8 @@ func (k Key) Broker() (state.BrokerID, bool) {
 	return state.BrokerID(id), err == nil
 }
 
-// Compare orders the keys of brokers before those of topics. Shorter names come first, which sorts broker
-// ids numerically.
+// Compare orders the keys of brokers before those of topics. Resources with shorter names come first, which
+// sorts broker ids numerically.
 func (k Key) Compare(other Key) int {
 	return cmp.Or(
 		cmp.Compare(other.Type, k.Type), // This is reversed, because BrokerResource is the higher number.
@@ -125,7 +125,7 @@ func (s Setting) IsOfDeletedTopic(live *state.Topic) bool {
 	return live != nil && live.HasDifferentID(&state.Topic{ID: s.TopicID})
 }
 
-// IsOurs reports whether a value was written by ballast, and differs from the earlier value.
+// IsOurs reports whether a value was written by ballast, and differs from Prior.
 func (s Setting) IsOurs(value *string) bool {
 	return s.hasWritten(value) && !state.SameOverride(value, s.Prior)
 }
@@ -166,7 +166,7 @@ func (s Setting) Validate() error {
 	if !resourceName.MatchString(s.Of) {
 		return fmt.Errorf("it has a setting of %q, which is neither a topic nor a broker", s.Of)
 	}
-	isRate := s.Type == state.BrokerResource
+	isRate := s.Type == state.BrokerResource // All allowed configs of brokers are rates.
 	if s.Suffix != "" && (!isRate || !suffixForm.MatchString(s.Suffix)) {
 		return fmt.Errorf("it has the suffix %q for %s", s.Suffix, s.Name)
 	}

@@ -14,6 +14,9 @@ import (
 // A broker is either on a ramp or at rest. It is on a ramp at the start of a run, in slow start and after
 // a pause. Its rate then changes every second. At rest, its rate changes at most every 20 seconds, apart
 // from cuts.
+//
+// The ceiling is the highest rate that the run allows. The limit is the highest write delay that it allows. A cut
+// lowers the rate sharply when the delay exceeds the limit. In slow start, the rate grows in large steps, as in TCP.
 type broker struct {
 	rate      float64 // how fast it can copy its backlog; +Inf if only the ceiling limits it
 	threshold float64 // the rate at which slow start ends
@@ -56,12 +59,12 @@ const (
 	cooldown     = 2 * time.Minute  // after a cut, the steps at rest grow back to their full size in this time
 )
 
-// The gate aims at these values of [delay.Reading.Ratio], which is 1 if the delay is at its limit. They are below 1,
+// Steer aims at these values of [delay.Reading.Ratio], which is 1 if the delay is at its limit. They are below 1,
 // since the slowest writes wait many times as long as the measured delay.
 const (
 	rampTarget  = 0.5             // on a ramp, a rate grows until the delay reaches this
 	easingDelay = delay.NearLimit // above this, a rate falls
-	deviations  = 2.5             // at rest, a rate stops growing this many mean deviations below easingDelay
+	spikeMargin = 2.5             // at rest, a rate stops growing this many mean deviations below easingDelay
 )
 
 // One adjustment changes a rate by at most these fractions.
@@ -101,7 +104,7 @@ func (r *Rates) Steer(now time.Time, readings map[state.BrokerID]delay.Reading) 
 		}
 		wasHigh, rateBefore := b.isHigh, b.rate
 		b.addReading(now, readings[id].Ratio())
-		if !b.isHigh && !b.isDraining(now) {
+		if !b.isHigh && !b.hasQueuedWrites(now) {
 			b.paused = false
 		}
 		switch {
@@ -175,9 +178,9 @@ func (b *broker) sensitivity(now time.Time) float64 {
 	return min(max(timesSlower, 1), 2)
 }
 
-// isDraining reports whether the writes that queued up before a recent cut are still waiting. One low
+// hasQueuedWrites reports whether the writes that queued up before a recent cut are still waiting. One low
 // reading does not show that they are gone, so this uses the moving average.
-func (b *broker) isDraining(now time.Time) bool {
+func (b *broker) hasQueuedWrites(now time.Time) bool {
 	return b.delayRatio > easingDelay && now.Sub(b.cutAt) < relapseTime
 }
 
@@ -202,7 +205,8 @@ func (r *Rates) cut(now time.Time, id state.BrokerID, wasHigh bool) {
 		b.threshold = max(cutFactor*r.rateOf(b), r.floor())
 		r.lower(b, b.rate, deepCutFactor)
 	}
-	b.paused = sinceCut < relapseTime || b.isRamping(now)
+	isRelapse := sinceCut < relapseTime
+	b.paused = isRelapse || b.isRamping(now)
 	if b.paused {
 		b.ramp(now)
 	}
@@ -238,14 +242,14 @@ func (r *Rates) adjust(now time.Time, id state.BrokerID) {
 	b.adjustedAt = now
 	b.isRising = b.rate > (1+leastChange)*before
 	if b.rate >= float64(r.ceiling) {
-		b.rate = math.Inf(1)
+		b.rate = math.Inf(1) // from now on, only the ceiling limits the broker
 	}
 }
 
 // raise raises the rate of a broker, as far as its delay and its throughput allow.
 func (r *Rates) raise(now time.Time, id state.BrokerID) {
 	b := r.brokers[id]
-	rateBeforeCut := b.threshold / cutFactor
+	rateBeforeCut := b.threshold / cutFactor // a cut sets the threshold to cutFactor times the rate
 	causeOfCutIsOver := b.isCalm() && b.rate > rateBeforeCut
 	isFarBelowBest := b.rate < r.highest*2/3
 	if causeOfCutIsOver && isFarBelowBest { // return to slow start
@@ -266,7 +270,7 @@ func (r *Rates) raise(now time.Time, id state.BrokerID) {
 func (r *Rates) nextHigherRate(now time.Time, b *broker) float64 {
 	if !b.isRamping(now) {
 		// Latency spikes lower the throttle, so raise it slowly under jitter.
-		spike := b.delayRatio + deviations*b.deviation
+		spike := b.delayRatio + spikeMargin*b.deviation
 		headroom := max(1-spike/easingDelay, 0)
 		// A broker far below the fastest one takes larger steps. Otherwise faster brokers that share its producers
 		// would use up the allowed delay.
@@ -328,10 +332,12 @@ func (r *Rates) updateUsual(now time.Time) {
 // the broker faster. That copy would only add more live writes, and enlarge every fetch that producers wait for.
 func (r *Rates) SingleCopyRate(id state.BrokerID) int64 {
 	b := r.brokers[id]
-	if r.Of(id) >= r.ceiling || (b != nil && b.waitsForPeer) {
+	isAtCeiling := r.Of(id) >= r.ceiling
+	isLimitedByPeers := b != nil && b.waitsForPeer
+	if isAtCeiling || isLimitedByPeers {
 		return 0
 	}
-	if b == nil {
+	if b == nil { // its throughput has not been measured yet
 		return r.Of(id)
 	}
 	return int64(min(float64(r.Of(id)), r.achieved(b.measuredAt, id)))

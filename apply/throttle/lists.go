@@ -30,8 +30,8 @@ type Side struct {
 }
 
 // Sides returns the throttle of the receivers. If both is true, it also returns the throttle of the sources, except
-// while an old replica catches up. A leader throttles every follower that is out of sync
-// (ReplicaManager.shouldLeaderThrottle), and would keep that replica out of the ISR.
+// while an old replica catches up. A leader's throttle applies to every follower that is out of sync
+// (ReplicaManager.shouldLeaderThrottle), so it would keep the old replica out of the ISR.
 func (c *Copy) Sides(both bool) []Side {
 	followerList := temporary.TopicKey(c.Topic, state.FollowerList)
 	sides := []Side{{List: followerList, Rate: state.FollowerRate, Brokers: c.Receivers}}
@@ -44,12 +44,12 @@ func (c *Copy) Sides(both bool) []Side {
 
 // Lists returns the throttled replica lists for some copies, in the form PARTITION:BROKER,…. The function capacity
 // returns how many bytes a list can have. Once a copy overflows a list, that copy and all later copies for that list
-// are left out. The result listed has the other copies, in the given order.
+// are left out. The second result has the copies that fit, in the given order.
 func Lists(
 	copies []*Copy, bothSides bool, capacity func(temporary.Key) int,
 ) (lists map[temporary.Key]string, listed []*Copy) {
 	entries := map[temporary.Key][]string{}
-	length := map[temporary.Key]int{}
+	length := map[temporary.Key]int{} // It also counts the copies that are left out, so a full list stays full.
 	for _, c := range copies {
 		fits := true
 		for _, s := range c.Sides(bothSides) {

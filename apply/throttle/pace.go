@@ -75,19 +75,22 @@ func (p Pace) Reason() string {
 // returns "" if neither the write delay nor the ceiling limits them, as when links or disks are the
 // bottleneck.
 func (r *Rates) Limit(now time.Time) (limit Limit, slowed []state.BrokerID) {
-	const delivered = 0.7 // Kafka delivers about three quarters of a throttle or more
+	// Kafka can deliver as little as three quarters of a throttle, so this fraction counts as reaching the ceiling.
+	const minFractionOfCeiling = 0.7
 	for id, b := range r.brokers {
 		throughput, _ := r.throughput(id, quotaWindow)
-		staysCut := now.Sub(b.cutAt) < relapseTime && !b.isRising
-		sparesProducers := !b.isCalm() || staysCut
+		wasCutRecently := now.Sub(b.cutAt) < relapseTime
+		staysCut := wasCutRecently && !b.isRising
+		hasRaisedDelay := !b.isCalm()
+		sparesProducers := hasRaisedDelay || staysCut
 		switch {
 		case b.used() == 0: // It copies nothing.
-		case r.isGated(b) && sparesProducers:
+		case r.isHeldBelowCeiling(b) && sparesProducers:
 			slowed = append(slowed, id)
-		case r.isGated(b) && b.isRising:
+		case r.isHeldBelowCeiling(b) && b.isRising:
 			limit = BySlowStart
-		case r.Of(id) == r.ceiling && throughput >= delivered*float64(r.ceiling):
-			limit = cmp.Or(limit, ByCeiling)
+		case r.Of(id) == r.ceiling && throughput >= minFractionOfCeiling*float64(r.ceiling):
+			limit = cmp.Or(limit, ByCeiling) // Another broker's slow start takes precedence.
 		}
 	}
 	if len(slowed) > 0 {
@@ -97,13 +100,13 @@ func (r *Rates) Limit(now time.Time) (limit Limit, slowed []state.BrokerID) {
 	return limit, nil
 }
 
-// Gated reports whether the control of the write delay keeps any copy below the ceiling.
+// Gated reports whether the control of the write delay keeps any copy below the ceiling. It is unrelated to ByGate.
 func (r *Rates) Gated() bool {
-	return slices.ContainsFunc(slices.Collect(maps.Values(r.brokers)), r.isGated)
+	return slices.ContainsFunc(slices.Collect(maps.Values(r.brokers)), r.isHeldBelowCeiling)
 }
 
-// isGated reports whether a broker's rate is below the ceiling, and its copies would use a higher one.
-func (r *Rates) isGated(b *broker) bool {
+// isHeldBelowCeiling reports whether a broker's rate is below the ceiling, and its copies would use a higher one.
+func (r *Rates) isHeldBelowCeiling(b *broker) bool {
 	return b.rate < float64(r.ceiling) && (b.isBottleneck || b.movesLogDir)
 }
 

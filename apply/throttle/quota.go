@@ -51,10 +51,12 @@ type quota struct {
 // On a ramp, the steps are large. The value is then the mean demand over the window, not the latest demand. With that
 // value, the copies run at the demanded rate.
 func (q *quota) next(now time.Time, want demand) float64 {
-	if n := len(q.demanded); n > 0 && now.Sub(q.demanded[n-1].at) < quotaWindow {
-		last := q.demanded[n-1]
-		bytesSince := q.last.total() * now.Sub(last.at).Seconds()
-		q.demanded.add(sample{now, last.bytes + bytesSince})
+	n := len(q.demanded)
+	isInUse := n > 0 && now.Sub(q.demanded[n-1].at) < quotaWindow
+	if isInUse {
+		previous := q.demanded[n-1]
+		bytesSince := q.last.total() * now.Sub(previous.at).Seconds()
+		q.demanded.add(sample{now, previous.bytes + bytesSince})
 	} else {
 		q.demanded = series{{at: now}} // Kafka forgets the window of a throttle that is not in use, too
 	}
@@ -82,8 +84,8 @@ func (q *quota) onRamp(now time.Time, want demand) float64 {
 	return (pastBytes + nextBytes) / (pastSeconds + rampInterval.Seconds())
 }
 
-// withoutUnused lowers the bytes that were demanded in the past seconds to about those that have really passed. Kafka
-// would let the copies spend the difference in one burst.
+// withoutUnused estimates how many of the bytes demanded in the past seconds have really passed. If the throttle also
+// counted the unused bytes, Kafka would let the copies spend them in one burst.
 func (q *quota) withoutUnused(now time.Time, want demand, demanded, seconds float64) float64 {
 	const allowedBurstSeconds = 0.25
 	measuredAt := q.copied[len(q.copied)-1].at
@@ -99,8 +101,10 @@ func (q *quota) withoutUnused(now time.Time, want demand, demanded, seconds floa
 	return min(demanded, passed)
 }
 
-// isUrgent reports whether a new value cannot wait: the copies would not end, a high write delay has cut
-// or paused them, or they would run at a very different rate.
+// isUrgent reports whether a new value must replace q.value at once. There are three reasons:
+//   - With q.value, the copies would not end.
+//   - A high write delay has cut or paused the copies.
+//   - q.value is far from the new value. This does not count on a ramp.
 func (q *quota) isUrgent(value float64, want demand) bool {
 	mustSlowDown := want.paused || want.cutAt.After(q.writtenAt)
 	isCut := mustSlowDown && value < q.value && q.isWorthWriting(value, want)

@@ -16,16 +16,19 @@ import (
 // the live writes of the copied partitions on top. So the start or the end of a copy seldom changes a
 // throttle. If senders have no throttle, a sender's rate is divided among its receivers' throttles
 // instead.
+//
+// A broker's share is the part of its rate that it can use. A broker with a rate of 50 MB/s has a share of
+// 10 MB/s if its only sender has a rate of 10 MB/s.
 type Rates struct {
 	ceiling     int64
-	bothSides   bool
+	bothSides   bool // senders get a throttle too, not only receivers
 	isSlowStart bool
 	usual       float64   // the rate of a broker that has not copied yet
 	highest     float64   // the best throughput of any broker while its delay was within the limit
 	began       time.Time // when the first copy was about to start
 	brokers     map[state.BrokerID]*broker
-	quotas      map[temporary.Key]*quota
-	inherited   map[temporary.Key]int64
+	quotas      map[temporary.Key]*quota // the state of each throttle
+	inherited   map[temporary.Key]int64  // the throttles that an earlier run has set
 }
 
 // NewRates returns rates up to a ceiling, which must be above 0. If bothSides is false, senders get no
@@ -64,8 +67,8 @@ func (r *Rates) Of(id state.BrokerID) int64 {
 	return int64(min(r.usual, float64(r.ceiling)))
 }
 
-// AfterCut returns the value that the gate has found for a throttle, including live writes. It returns 0 if the
-// write delay has never lowered that throttle.
+// AfterCut returns the rate that should now pass a throttle, including live writes. It returns 0 unless a high
+// write delay has cut that throttle at some time.
 func (r *Rates) AfterCut(key temporary.Key) int64 {
 	if q := r.quotas[key]; q != nil && !q.last.cutAt.IsZero() {
 		return int64(q.last.backlog + q.last.live)
@@ -80,7 +83,7 @@ func (r *Rates) floor() float64 { return float64(min(minRate, r.ceiling)) }
 // Throttles returns the value of each broker's replication throttles, for the copies that run now or that
 // are about to start.
 func (r *Rates) Throttles(now time.Time, copies []*Copy) map[temporary.Key]int64 {
-	flows := r.share(now, copies)
+	flows := r.divideRates(now, copies)
 	demands := map[temporary.Key]demand{}
 	for _, c := range copies {
 		for _, s := range c.Sides(r.bothSides) {
@@ -89,7 +92,8 @@ func (r *Rates) Throttles(now time.Time, copies []*Copy) map[temporary.Key]int64
 				want, known := demands[key]
 				if !known {
 					want = r.demandOf(now, id)
-					want.standby = true // until a copy turns up that the broker receives or leads
+					// A source that is not the leader sends nothing. The cases below find the throttles in use.
+					want.standby = true
 				}
 				// A receiver fetches each new record once. A leader sends it to all followers, also those in sync.
 				if s.Rate == state.FollowerRate {
@@ -175,8 +179,9 @@ type flow struct {
 	rate     float64
 }
 
-// share divides the brokers' rates among the pairs of brokers that copy, and notes each broker's share.
-func (r *Rates) share(now time.Time, copies []*Copy) (flows []flow) {
+// divideRates divides the brokers' rates among the pairs of brokers that copy, and notes each broker's share.
+func (r *Rates) divideRates(now time.Time, copies []*Copy) (flows []flow) {
+	// ShareBandwidth identifies a broker by its index in these two lists.
 	var ids []state.BrokerID
 	var rates []float64
 	indexes := map[state.BrokerID]int32{}
@@ -191,7 +196,7 @@ func (r *Rates) share(now time.Time, copies []*Copy) (flows []flow) {
 	}
 	var pairs []*schedule.Flow
 	isStarting := map[state.BrokerID]bool{}
-	isKnown := map[schedule.Flow]bool{}
+	hasPair := map[schedule.Flow]bool{}
 	for _, c := range copies {
 		if c.Leader == state.NoLeader {
 			continue
@@ -200,13 +205,13 @@ func (r *Rates) share(now time.Time, copies []*Copy) (flows []flow) {
 			if c.Pending {
 				isStarting[c.Leader], isStarting[to] = true, true
 			}
-			if pair := (schedule.Flow{From: indexOf(c.Leader), To: indexOf(to)}); !isKnown[pair] {
-				isKnown[pair] = true
+			if pair := (schedule.Flow{From: indexOf(c.Leader), To: indexOf(to)}); !hasPair[pair] {
+				hasPair[pair] = true
 				pairs = append(pairs, &pair)
 			}
 		}
 	}
-	schedule.ShareBandwidth(pairs, rates, rates)
+	schedule.ShareBandwidth(pairs, rates, rates) // A broker has the same rate for receiving and for sending.
 	sent := map[state.BrokerID]float64{}
 	received := map[state.BrokerID]float64{}
 	for _, pair := range pairs {
@@ -218,8 +223,8 @@ func (r *Rates) share(now time.Time, copies []*Copy) (flows []flow) {
 	for id, b := range r.brokers {
 		b.share = max(sent[id], received[id])
 		b.isBottleneck = b.share >= 0.9*b.rate
-		// A broker can get a further copy because it waits for a peer (see SingleCopyRate). That copy raises its share
-		// while still pending. So keep waitsForPeer until the copy has started, or the copy would lose its turn again.
+		// A broker that waits for a slow peer can get a further copy (see SingleCopyRate). That copy raises the
+		// broker's share even before it starts. Updating waitsForPeer then would take the copy's turn away again.
 		if !isStarting[id] {
 			isUnderused := b.share > 0 && b.share < b.rate/2
 			b.waitsForPeer = isUnderused && b.isCalm()
@@ -229,27 +234,27 @@ func (r *Rates) share(now time.Time, copies []*Copy) (flows []flow) {
 }
 
 // limitToSenders protects senders that have no throttle of their own. It lowers the demand of each receiver
-// to its share of the senders' rates, and makes it follow their cuts, pauses and ramps.
+// to what its senders can give it. The demand also follows the senders' cuts, pauses and ramps.
 func (r *Rates) limitToSenders(now time.Time, demands map[temporary.Key]demand, flows []flow) {
 	for key, want := range demands {
 		id, _ := key.Broker()
-		var share, running float64
+		var fromAll, fromUnpaused float64
 		for _, f := range flows {
 			if f.to != id {
 				continue
 			}
 			sender := r.demandOf(now, f.from)
-			share += f.rate
+			fromAll += f.rate
 			if !sender.paused {
-				running += f.rate
+				fromUnpaused += f.rate
 			}
 			want.ramping = want.ramping || sender.ramping
 			if sender.cutAt.After(want.cutAt) {
 				want.cutAt = sender.cutAt
 			}
 		}
-		want.backlog = min(want.backlog, max(running, r.floor()))
-		allSendersPaused := share > 0 && running == 0
+		want.backlog = min(want.backlog, max(fromUnpaused, r.floor()))
+		allSendersPaused := fromAll > 0 && fromUnpaused == 0
 		want.paused = want.paused || allSendersPaused
 		demands[key] = want
 	}
@@ -321,7 +326,7 @@ func (r *Rates) noteCopying(now time.Time, id state.BrokerID) {
 			b.isRising = b.isRamping(now)
 		}
 	}
-	if b.used() == 0 {
+	if wasIdle := b.used() == 0; wasIdle {
 		b.copyingSince = now
 	}
 }

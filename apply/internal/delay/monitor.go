@@ -14,7 +14,7 @@ import (
 // Reading is the write delay of one broker.
 type Reading struct {
 	Delay  time.Duration
-	Before time.Duration // the delay before the copies
+	Before time.Duration // the baseline, which is the delay before the copies
 	Limit  time.Duration // Before, plus max_write_delay
 }
 
@@ -35,15 +35,15 @@ type Monitor struct {
 	cluster  Cluster
 	clock    Clock
 	realTime bool
-	allowed  time.Duration
+	allowed  time.Duration // max_write_delay: how far a delay can rise above its baseline
 	sampler  sampler
 	causes   attribution
 	probedAt time.Time
 
-	baseline   map[state.BrokerID]time.Duration
-	usual      time.Duration                    // the median baseline, used for brokers without their own
-	roundTrips map[state.BrokerID]time.Duration // the shortest round trip to each leader so far
-	last       map[state.BrokerID]Reading
+	baseline           map[state.BrokerID]time.Duration
+	medianBaseline     time.Duration                    // used for brokers without their own
+	shortestRoundTrips map[state.BrokerID]time.Duration // by leader
+	last               map[state.BrokerID]Reading
 }
 
 const (
@@ -64,13 +64,13 @@ var ErrNoFollowers = errors.New("no partition on these brokers has all of its fo
 // it.
 func NewMonitor(cluster Cluster, clock Clock, realTime bool, allowed time.Duration) *Monitor {
 	return &Monitor{
-		cluster:    cluster,
-		clock:      clock,
-		realTime:   realTime,
-		allowed:    allowed,
-		sampler:    sampler{ends: map[state.TopicPartition]int64{}, written: map[state.TopicPartition]time.Time{}},
-		causes:     attribution{},
-		roundTrips: map[state.BrokerID]time.Duration{},
+		cluster:            cluster,
+		clock:              clock,
+		realTime:           realTime,
+		allowed:            allowed,
+		sampler:            sampler{ends: map[state.TopicPartition]int64{}, written: map[state.TopicPartition]time.Time{}},
+		causes:             attribution{},
+		shortestRoundTrips: map[state.BrokerID]time.Duration{},
 	}
 }
 
@@ -100,7 +100,7 @@ func (m *Monitor) MeasureBaseline(ctx context.Context, cluster *state.Snapshot, 
 		slices.Sort(list)
 		m.baseline[id] = meanWithoutHighest(list)
 	}
-	m.usual = median(slices.Sorted(maps.Values(m.baseline)))
+	m.medianBaseline = median(slices.Sorted(maps.Values(m.baseline)))
 	return nil
 }
 
@@ -121,7 +121,7 @@ func meanWithoutHighest(sorted []time.Duration) time.Duration {
 }
 
 // Baseline returns the median of the brokers' delays before the copies.
-func (m *Monitor) Baseline() time.Duration { return m.usual }
+func (m *Monitor) Baseline() time.Duration { return m.medianBaseline }
 
 // SeesProducers reports whether a measured partition was written to in the last minute.
 func (m *Monitor) SeesProducers() bool { return m.clock.Now().Sub(m.sampler.lastWrite) <= idleAfter }
@@ -143,7 +143,8 @@ func (m *Monitor) Measure(
 ) (map[state.BrokerID]Reading, error) {
 	began := m.clock.Now()
 	readings, err := m.probe(ctx, cluster, brokers)
-	isNewlyHigh := func(id state.BrokerID) bool { return readings[id].Ratio() > 1 && m.last[id].Ratio() <= 1 }
+	const atLimit = 1
+	isNewlyHigh := func(id state.BrokerID) bool { return readings[id].Ratio() > atLimit && m.last[id].Ratio() <= atLimit }
 	unconfirmed := lists.Filter(brokers, isNewlyHigh)
 	for len(unconfirmed) > 0 && err == nil && m.clock.Now().Sub(began) < confirmFor {
 		var again map[state.BrokerID]Reading
@@ -151,7 +152,7 @@ func (m *Monitor) Measure(
 		for _, id := range unconfirmed {
 			r, measured := again[id]
 			// A reading between NearLimit and the limit decides nothing, so the earlier, higher reading stays.
-			isStillHigh := r.Ratio() > 1
+			isStillHigh := r.Ratio() > atLimit
 			isGone := r.Ratio() <= NearLimit
 			if measured && (isStillHigh || isGone) {
 				readings[id] = r
@@ -171,7 +172,7 @@ func (m *Monitor) before(id state.BrokerID) time.Duration {
 	if before, measured := m.baseline[id]; measured {
 		return before
 	}
-	return m.usual
+	return m.medianBaseline
 }
 
 // probe returns one reading for each of the brokers that has a partition to measure.
@@ -197,7 +198,9 @@ func (m *Monitor) probe(
 		return nil, err
 	}
 	m.sampler.note(m.probedAt, measured)
-	harmless := m.usual + m.allowed/4
+	// A partition's delay counts in full for the brokers that cause it.
+	// For its other brokers, it is capped at this value.
+	harmless := m.medianBaseline + m.allowed/4
 	delays := m.causes.byBroker(measured.delays, partitions, harmless)
 	m.addLateAnswers(delays, measured.roundTrips)
 	readings := map[state.BrokerID]Reading{}
@@ -213,11 +216,11 @@ func (m *Monitor) probe(
 // Its producers wait just as long for their answers, although its offsets do not show that.
 func (m *Monitor) addLateAnswers(delays, roundTrips map[state.BrokerID]time.Duration) {
 	for id, roundTrip := range roundTrips {
-		if shortest, known := m.roundTrips[id]; !known || roundTrip < shortest {
-			m.roundTrips[id] = roundTrip
+		if shortest, known := m.shortestRoundTrips[id]; !known || roundTrip < shortest {
+			m.shortestRoundTrips[id] = roundTrip
 		}
 		if m.SeesProducers() {
-			delays[id] = max(delays[id], roundTrip-m.roundTrips[id])
+			delays[id] = max(delays[id], roundTrip-m.shortestRoundTrips[id])
 		}
 	}
 }

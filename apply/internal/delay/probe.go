@@ -29,7 +29,8 @@ type Clock interface {
 	Sleep(ctx context.Context, d time.Duration) error
 }
 
-// probe measures the write delay of some partitions once.
+// probe measures the write delay of some partitions once. It notes the log end of each partition, and measures how long
+// the high watermark takes to reach that offset. A producer with acks=all waits about as long.
 type probe struct {
 	cluster  Cluster
 	clock    Clock
@@ -39,14 +40,14 @@ type probe struct {
 
 // leaderProbe is the part of a probe that asks one leader.
 type leaderProbe struct {
-	leader    state.BrokerID
-	asked     []state.TopicPartition
-	roundTrip time.Duration                  // how long the request for the log ends took
-	began     time.Time                      // when the log ends arrived
-	ends      map[state.TopicPartition]int64 // the log end of each partition that the leader has reported
-	waiting   map[state.TopicPartition]int64 // the log ends that the high watermark has not reached
-	delays    map[state.TopicPartition]time.Duration
-	err       error
+	leader     state.BrokerID
+	asked      []state.TopicPartition
+	roundTrip  time.Duration                  // how long the request for the log ends took
+	endsReadAt time.Time                      // when the log ends arrived
+	ends       map[state.TopicPartition]int64 // the log end of each partition that the leader has reported
+	waiting    map[state.TopicPartition]int64 // the log ends that the high watermark has not reached
+	delays     map[state.TopicPartition]time.Duration
+	err        error
 }
 
 // measurement is the result of a probe. Partitions that could not be read are missing.
@@ -130,16 +131,17 @@ func inParallel(leaders []*leaderProbe, do func(*leaderProbe)) {
 }
 
 func (p probe) readEnds(ctx context.Context, l *leaderProbe) {
-	asked := p.clock.Now()
+	sentAt := p.clock.Now()
 	l.ends, l.err = p.cluster.LogEnds(ctx, l.leader, l.asked)
-	l.began = p.clock.Now()
-	l.roundTrip = l.began.Sub(asked)
+	l.endsReadAt = p.clock.Now()
+	l.roundTrip = l.endsReadAt.Sub(sentAt)
 	if l.err == nil {
 		l.waiting = maps.Clone(l.ends)
 		p.compare(ctx, l, 0)
 		return
 	}
-	if isSilent := l.roundTrip >= p.longest; isSilent { // its producers get no answer either
+	// A quick failure says nothing about the delay. But a leader that hangs does not answer its producers either.
+	if hangs := l.roundTrip >= p.longest; hangs {
 		for _, tp := range l.asked {
 			l.delays[tp] = p.longest
 		}
@@ -147,7 +149,7 @@ func (p probe) readEnds(ctx context.Context, l *leaderProbe) {
 }
 
 func (p probe) readWatermarks(ctx context.Context, l *leaderProbe) {
-	p.compare(ctx, l, p.clock.Now().Sub(l.began))
+	p.compare(ctx, l, p.clock.Now().Sub(l.endsReadAt))
 }
 
 // compare reads a leader's high watermarks. If a partition has reached its noted log end, the argument waited
@@ -156,13 +158,13 @@ func (p probe) readWatermarks(ctx context.Context, l *leaderProbe) {
 func (p probe) compare(ctx context.Context, l *leaderProbe, waited time.Duration) {
 	var marks map[state.TopicPartition]int64
 	marks, l.err = p.cluster.HighWatermarks(ctx, l.leader, slices.Collect(maps.Keys(l.waiting)))
-	isOver := p.clock.Now().Sub(l.began) >= p.longest
+	timeIsUp := p.clock.Now().Sub(l.endsReadAt) >= p.longest
 	for tp, end := range l.waiting {
 		mark, reported := marks[tp]
 		switch {
 		case reported && mark >= end:
 			l.delays[tp] = min(waited, p.longest)
-		case isOver:
+		case timeIsUp:
 			l.delays[tp] = p.longest
 		case !reported: // Its delay stays unknown.
 		default:

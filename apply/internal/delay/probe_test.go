@@ -99,7 +99,11 @@ func TestAProbeLeavesOutALeaderThatRefuses(t *testing.T) {
 
 func TestAnEmptyPartitionWithoutAWatermarkIsNotMeasured(t *testing.T) {
 	f := newFakeCluster(6)
-	l := &leaderProbe{began: f.now, waiting: map[state.TopicPartition]int64{orders(0): 0}, delays: map[state.TopicPartition]time.Duration{}}
+	l := &leaderProbe{
+		endsReadAt: f.now,
+		waiting:    map[state.TopicPartition]int64{orders(0): 0},
+		delays:     map[state.TopicPartition]time.Duration{},
+	}
 	if (probe{failingCluster{fakeCluster: f, marks: errDenied}, f, false, time.Second}).compare(t.Context(), l, 0); len(l.delays) > 0 {
 		t.Errorf("got %+v, want none", l.delays)
 	}

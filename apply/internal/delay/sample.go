@@ -12,8 +12,8 @@ const (
 	// sampleSize is how many partitions with known producers are measured per broker. A rotating sample of
 	// the same size is measured too, to find more partitions with producers.
 	sampleSize = 24
-	// turnEvery is how long the rotating sample stays the same. It must last for two readings to see a
-	// write.
+	// turnEvery is how long the rotating sample stays the same. It must span two readings, because
+	// a write shows as a difference between them.
 	turnEvery = 2 * time.Second
 	// idleAfter is the time without a write after which a partition counts as idle.
 	idleAfter = time.Minute
@@ -109,7 +109,8 @@ func (s *sampler) note(now time.Time, m measurement) {
 	for tp, end := range m.ends {
 		before, known := s.ends[tp]
 		hasGrown := known && end > before
-		if hasGrown || m.delays[tp] > 0 {
+		hasDelayedWrite := m.delays[tp] > 0
+		if hasGrown || hasDelayedWrite {
 			s.written[tp] = now
 			s.lastWrite = now
 		}
@@ -121,7 +122,7 @@ func (s *sampler) note(now time.Time, m measurement) {
 // so one slow broker shows in the partitions of many.
 //
 // The map has each broker's excess: the sum of the amounts by which its partitions' delays exceed a harmless delay. A
-// single probe sees too few writes, so the excess carries over to the next probe, less a fifth.
+// single probe sees too few writes, so four fifths of the excess carry over to the next probe.
 type attribution map[state.BrokerID]time.Duration
 
 // byBroker adds the delays of one probe, and returns the longest delay among the partitions of each broker.
@@ -143,9 +144,9 @@ func (excess attribution) byBroker(
 	longest := map[state.BrokerID]time.Duration{}
 	for tp, delay := range delays {
 		isr := partitions[tp].ISR
-		most := slices.Max(lists.Map(isr, func(id state.BrokerID) time.Duration { return excess[id] }))
+		highestExcess := slices.Max(lists.Map(isr, func(id state.BrokerID) time.Duration { return excess[id] }))
 		for _, id := range isr {
-			if isCause := 4*excess[id] > 3*most; isCause {
+			if isCause := 4*excess[id] > 3*highestExcess; isCause {
 				longest[id] = max(longest[id], delay)
 			} else {
 				longest[id] = max(longest[id], min(delay, harmless))

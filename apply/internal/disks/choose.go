@@ -18,7 +18,7 @@ type Copy struct {
 	Size int64
 	// Turn is the copy's position in the order in which copies get disk space. See plans.Assignment.DiskTurn.
 	Turn int
-	// IsEmergency lets the copy use the space that is kept for waiting copies, unless they are emergencies too.
+	// IsEmergency lets the copy use the space kept for waiting copies, but not the space kept for other emergencies.
 	IsEmergency bool
 }
 
@@ -95,6 +95,7 @@ func (d *Disks) Choose(c Copy) (dir *LogDir, hasSpace bool) {
 	case dir == nil || !dir.Open():
 		dir = slices.MaxFunc(open, d.compareUnclaimed)
 	case !d.hasSpace(dir, c, c.Turn):
+		// In another log dir than planned, the copy comes last: it must not take the space of the copies planned there.
 		spare := lists.Filter(open, func(other *LogDir) bool { return d.hasSpace(other, c, unplannedTurn) })
 		if len(spare) > 0 {
 			return slices.MaxFunc(spare, d.compareUnclaimed), true

@@ -141,7 +141,7 @@ func (d *Disks) Store(asked []state.TopicPartition, answer state.BrokerLogDirs) 
 	}
 	for _, tp := range asked {
 		if c := d.Claims[Replica{tp, id}]; c != nil {
-			d.Claim(c.Replica, c.Dir, c.Size)
+			d.Claim(c.Replica, c.Dir, c.Size) // Claiming again updates Left from the new reading.
 		}
 	}
 }
@@ -228,8 +228,9 @@ func (d *Disks) Filling(after time.Duration) (dirs []*LogDir) {
 // to copy, plus a reserve so that it does not end on a full disk. The reserve is half of the copy's
 // headroom, but at most 1 % of the disk.
 func (d *Disks) minFreeBytes(c *Claim) int64 {
-	reserve := (d.withHeadroom(c.Size) - c.Size) / 2
-	return c.Left + min(reserve, c.Dir.Total.Bytes/100)
+	headroom := d.withHeadroom(c.Size) - c.Size
+	reserve := min(headroom/2, c.Dir.Total.Bytes/100)
+	return c.Left + reserve
 }
 
 func (d *Disks) withHeadroom(bytes int64) int64 {
@@ -241,6 +242,7 @@ func (d *Disks) withHeadroom(bytes int64) int64 {
 func (d *Disks) Unclaimed(dir *LogDir) int64 {
 	free := dir.Usable.Bytes - dir.refill
 	for _, c := range dir.Claims {
+		// The headroom of the remaining bytes shrinks to 0 as a copy ends, but the copy still needs its reserve.
 		free -= max(d.withHeadroom(c.Left), d.minFreeBytes(c))
 	}
 	return free
@@ -312,7 +314,8 @@ func (d *Disks) AssignLogDirs(choices []state.AlterLogDir) (map[state.TopicParti
 	for i, answer := range errs {
 		id := choices[i].Broker
 		// Kafka answers with an error if the replica does not exist yet, but remembers the choice.
-		if answer == nil || errors.Is(answer, kerr.ReplicaNotAvailable) || errors.Is(answer, kerr.UnknownTopicOrPartition) {
+		isRemembered := errors.Is(answer, kerr.ReplicaNotAvailable) || errors.Is(answer, kerr.UnknownTopicOrPartition)
+		if answer == nil || isRemembered {
 			d.failures[id] = 0
 			continue
 		}

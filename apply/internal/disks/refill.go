@@ -36,7 +36,8 @@ func (d *Disks) countRefill(id state.BrokerID, lagging []state.TopicPartition) {
 	open := lists.Filter(d.Dirs[id], (*LogDir).Open)
 	for _, tp := range lagging {
 		log := d.Logs[Replica{tp, id}]
-		if log.Dir == nil && len(open) > 0 {
+		isCreated := log.Dir != nil
+		if !isCreated && len(open) > 0 {
 			log.Dir = slices.MaxFunc(open, d.compareUnclaimed)
 		}
 		if p := d.job.Initial.Partition(tp); p != nil && log.Dir != nil {

@@ -89,7 +89,7 @@ var CancelOwnMoves = diag.Remedy{Purpose: "Wait, or cancel ballast's moves", Com
 // RunningMove returns the blocker of a task that waits until the move of its partition has ended.
 func (h *Health) RunningMove(tp state.TopicPartition) *event.Blocker {
 	p := h.session.View.Partition(tp)
-	if h.session.View.Ending[tp] {
+	if h.session.View.Ending[tp] { // The move has ended, but the metadata does not show that yet.
 		return event.MetadataBlocker(nil, "the end of the move of "+tp.String())
 	}
 	if h.session.OwnsMove(tp) {

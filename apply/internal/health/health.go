@@ -17,9 +17,8 @@ import (
 	"ballast/state"
 )
 
-// Health tracks the problems that have appeared in the cluster since the plan's first write, for the
-// gates. Problems that existed before then do not close the cluster-wide gate, so that a plan can repair
-// an unhealthy cluster.
+// Health tracks the problems that have appeared in the cluster since the plan's first write. Older problems do
+// not close the cluster-wide gate, so that a plan can repair an unhealthy cluster.
 type Health struct {
 	session *session.Session
 	// View is the view of the last call of Update.
@@ -34,10 +33,12 @@ type Health struct {
 	defaultMinISR int
 
 	// This group of fields describes the cluster before the first write.
-	WasDead       map[state.BrokerID]bool
-	WasOffline    map[state.TopicPartition]bool
-	WasUnderMin   map[state.TopicPartition]bool
-	hadPartitions map[string]int
+	WasDead     map[state.BrokerID]bool
+	WasOffline  map[state.TopicPartition]bool
+	WasUnderMin map[state.TopicPartition]bool
+
+	// initialPartitions has each topic's number of partitions at the start of this run.
+	initialPartitions map[string]int
 
 	// cameUp has the partitions that were created during the run, and that have been healthy in some view.
 	cameUp map[state.TopicPartition]bool
@@ -59,21 +60,21 @@ func New(s *session.Session, job *step.Job, before journal.Baseline) *Health {
 	v := job.Initial
 	inherited, _ := state.NewInheritance(v.Snapshot).Inherited(state.MinISRConfig)
 	h := &Health{
-		session:       s,
-		fullView:      &session.View{},
-		limits:        job.Limits,
-		MinISR:        v.MinISRs(),
-		defaultMinISR: topicconfig.IntValue(inherited.Value),
-		WasDead:       lists.Set(before.Dead),
-		WasOffline:    lists.Set(before.Offline),
-		WasUnderMin:   lists.Set(before.UnderMinISR),
-		hadPartitions: map[string]int{},
-		cameUp:        map[state.TopicPartition]bool{},
-		behindSince:   map[state.TopicPartition]time.Time{},
-		CatchingUp:    map[state.BrokerID]*event.Blocker{},
+		session:           s,
+		fullView:          &session.View{},
+		limits:            job.Limits,
+		MinISR:            v.MinISRs(),
+		defaultMinISR:     topicconfig.IntValue(inherited.Value),
+		WasDead:           lists.Set(before.Dead),
+		WasOffline:        lists.Set(before.Offline),
+		WasUnderMin:       lists.Set(before.UnderMinISR),
+		initialPartitions: map[string]int{},
+		cameUp:            map[state.TopicPartition]bool{},
+		behindSince:       map[state.TopicPartition]time.Time{},
+		CatchingUp:        map[state.BrokerID]*event.Blocker{},
 	}
 	for _, t := range v.Topics {
-		h.hadPartitions[t.Name] = len(t.Partitions)
+		h.initialPartitions[t.Name] = len(t.Partitions)
 	}
 	h.Update(v)
 	return h
@@ -119,7 +120,7 @@ func (h *Health) Update(v *session.View) {
 	var outages []*event.Blocker
 	for tp, p := range v.Partitions {
 		healthy := len(p.ISR) == len(p.Replicas) && p.Leader != state.NoLeader
-		isNew := int(tp.Partition) >= h.hadPartitions[tp.Topic]
+		isNew := int(tp.Partition) >= h.initialPartitions[tp.Topic]
 		if isNew && healthy {
 			h.cameUp[tp] = true
 		}
@@ -191,7 +192,7 @@ func (h *Health) noteCatchingUp(tp state.TopicPartition, p *state.Partition) {
 // its log dir has failed, or if its broker has been down since before the first write.
 func (h *Health) IsLost(p *state.Partition, id state.BrokerID) bool {
 	if h.View.Alive[id] {
-		return slices.Contains(p.Offline, id)
+		return slices.Contains(p.Offline, id) // On a live broker, an offline replica means a failed log dir.
 	}
 	return h.WasDead[id]
 }

@@ -17,6 +17,9 @@ import (
 
 const minISRChangeGate = "min_isr_change"
 
+// unknownMinISR stands for a min ISR that cannot be read.
+const unknownMinISR = 0
+
 // MinISRGate returns what a change of a topic's min ISR must wait for, or nil. A 0 for the old or the new
 // value means that it is unknown, which closes the gate.
 //
@@ -25,7 +28,7 @@ const minISRChangeGate = "min_isr_change"
 func (h *Health) MinISRGate(topic string, before, after int) *event.Blocker {
 	t := h.session.View.Topic(topic)
 	isTopicKnown := t != nil && !h.session.View.Unconfirmed[topic]
-	if !isTopicKnown || before == 0 || after == 0 {
+	if !isTopicKnown || before == unknownMinISR || after == unknownMinISR {
 		return MinISRUnknown(topic)
 	}
 	return h.partitionsGate(t, before, after)
@@ -35,7 +38,8 @@ func (h *Health) MinISRGate(topic string, before, after int) *event.Blocker {
 // inherits the new value. The change also clears the eligible leader replicas of all other topics.
 func (h *Health) DefaultMinISRGate(newDefault int) *event.Blocker {
 	whole := h.wholeCluster()
-	if len(whole.Brokers) == 0 || newDefault == 0 {
+	isClusterUnreadable := len(whole.Brokers) == 0
+	if isClusterUnreadable || newDefault == unknownMinISR {
 		return event.ClusterBlocker("unknown", event.NoBroker, "Check that the brokers answer.",
 			"the topics that inherit it cannot be read")
 	}
@@ -66,7 +70,8 @@ func (h *Health) partitionsGate(t *state.Topic, before, after int) *event.Blocke
 			}
 			continue
 		}
-		if h.session.View.Writable(p, before) && !h.session.View.Writable(p, after) {
+		wouldStopWrites := h.session.View.Writable(p, before) && !h.session.View.Writable(p, after)
+		if wouldStopWrites {
 			behind := state.Without(p.Replicas, p.ISR)
 			areAllLost := len(behind) > 0 && lists.All(behind, func(id state.BrokerID) bool { return h.IsLost(p, id) })
 			return event.PartitionBlocker(minISRChangeGate, tp, event.NoBroker, "Wait for its replicas, or start their brokers.",
@@ -110,7 +115,10 @@ func (h *Health) MinISRHoldGate(topic string, before, held int) *event.Blocker {
 // wholeCluster returns a complete snapshot, with configs and eligible leader replicas. The snapshot is
 // empty if the cluster cannot be read. Reading it is slow, so it is reused for several rounds.
 func (h *Health) wholeCluster() *session.View {
-	if h.session.View.At.Sub(h.fullView.At) > max(session.MetadataGracePeriod, h.session.Poll.Rounds(8)) {
+	const reuseRounds = 8
+	age := h.session.View.At.Sub(h.fullView.At)
+	maxAge := max(session.MetadataGracePeriod, h.session.Poll.Rounds(reuseRounds))
+	if age > maxAge {
 		snap, err := h.session.Cluster.Snapshot(h.session.ReadCtx)
 		if err != nil {
 			snap = &state.Snapshot{}
@@ -155,8 +163,8 @@ func (h *Health) InheritedMinISR(topic string) int {
 	shown, _ := h.session.ReadConfigs(uncached, nil)
 	maps.Copy(cache, shown)
 	values := lists.Map(keys, func(k temporary.Key) int { return cache[k].Number() })
-	if len(values) == 0 || slices.Contains(values, 0) {
-		return 0
+	if len(values) == 0 || slices.Contains(values, unknownMinISR) {
+		return unknownMinISR
 	}
 	return slices.Max(values)
 }

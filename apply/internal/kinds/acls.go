@@ -79,8 +79,8 @@ func (k *ChangeACLs) Precondition() (err error) {
 		return &session.Refusal{Code: code, Summary: summary, Next: advice}
 	}
 	// Only the planner can apply the stricter rule for teams, because a plan does not say which folder made a change.
-	isByTeam := func(config.Grantee) bool { return false }
-	for _, d := range plans.Lockouts(k.job.Plan, &live, isByTeam) {
+	neverByTeam := func(config.Grantee) bool { return false }
+	for _, d := range plans.Lockouts(k.job.Plan, &live, neverByTeam) {
 		if d.Severity == diag.SeverityError {
 			return &session.Refusal{Code: d.Code, Summary: d.Summary, Next: d.Detail, Remedies: d.Remedies}
 		}
@@ -88,7 +88,7 @@ func (k *ChangeACLs) Precondition() (err error) {
 	return nil
 }
 
-// Read asks every live broker for its ACLs, unless all tasks are still waiting for other tasks.
+// Read asks every live broker for its ACLs, unless every task is inactive or waits for another task.
 func (k *ChangeACLs) Read(tasks []*step.Task) error {
 	if lists.All(tasks, func(t *step.Task) bool { return t.Blocked() || !t.Active() }) {
 		return nil

@@ -27,7 +27,7 @@ type SetConfig struct {
 	settings *settings.Settings
 
 	unfinished []*step.Task
-	shown      map[temporary.Key]session.Reading // It has the configs that this round has read.
+	shown      map[temporary.Key]session.Reading // the configs that the brokers have shown in this round
 }
 
 var _ step.Destroyer = (*SetConfig)(nil)
@@ -87,8 +87,8 @@ func sameOverride(key plans.Key, a, b *string) bool {
 	return key.Same(plans.SetOrAbsent(a), plans.SetOrAbsent(b))
 }
 
-// showOverride formats the override own for a message, so that it looks different from the planned one. nil stands for
-// no override.
+// showOverride formats a topic's own value for a message. It does not round the value if that would make it look like
+// the planned one. nil stands for no override.
 func showOverride(key plans.Key, own, planned *string) string {
 	return key.ShowApart(plans.SetOrAbsent(own), plans.SetOrAbsent(planned))[0]
 }
@@ -96,8 +96,9 @@ func showOverride(key plans.Key, own, planned *string) string {
 // configsUnknown returns the observation for a task whose config no broker shows, or on which brokers disagree.
 func configsUnknown(t *step.Task, shown session.Reading) step.Observation {
 	isAccepted := t.Status == step.Submitted && t.Reply != step.Unconfirmed
-	if isAccepted && len(shown.Brokers) > 0 {
-		return step.Late
+	someBrokerAnswered := len(shown.Brokers) > 0
+	if isAccepted && someBrokerAnswered {
+		return step.Late // Kafka has accepted the change, but it may not have reached every broker yet.
 	}
 	return step.Unreadable("the brokers do not show the same configs of topic %q", t.Topic)
 }
@@ -167,7 +168,8 @@ func (k *SetConfig) Gate(t *step.Task) *event.Blocker {
 	before := k.shown[temporary.MinISRKey(t.Topic)].Number()
 	after := k.minISRAfter(t.Topic, change)
 	isDenied := func(u state.Unread) bool { return u.What == state.PartBrokerConfig && u.Cause.IsDenial() }
-	if after == 0 && slices.ContainsFunc(k.job.Initial.Unread, isDenied) {
+	isAfterUnknown := after == 0
+	if isAfterUnknown && slices.ContainsFunc(k.job.Initial.Unread, isDenied) {
 		return health.MinISRUnknown(t.Topic).LastingIf(true) // ballast lacks the right to read the inherited value.
 	}
 	return k.health.MinISRGate(t.Topic, before, after)
@@ -181,7 +183,8 @@ func (k *SetConfig) minISRAfter(topic string, change *plans.StepConfig) int {
 	}
 	inherited := k.health.InheritedMinISR(topic)
 	planned := k.job.Changes[topic].Changed(change.Name).After
-	if inherited == 0 && planned != nil {
+	isInheritedUnknown := inherited == 0
+	if isInheritedUnknown && planned != nil {
 		// Without the right to read broker configs, use the value that the planner has inferred from other
 		// topics.
 		return topicconfig.IntValue(*planned)
@@ -189,7 +192,7 @@ func (k *SetConfig) minISRAfter(topic string, change *plans.StepConfig) int {
 	return inherited
 }
 
-// Admit holds back tasks whose configs this round has not read, because they were still blocked then.
+// Admit holds back tasks whose configs this round has not read. Such a task was still blocked when Read ran.
 func (k *SetConfig) Admit(ready []*step.Task) ([]*step.Task, error) {
 	return lists.Filter(ready, k.wasRead), nil
 }

@@ -22,6 +22,7 @@ type Cordon struct {
 	session *session.Session
 	disks   *disks.Disks
 
+	// shown has each broker's cordoned.log.dirs, as of the last call of Read.
 	shown map[temporary.Key]session.Reading
 }
 
@@ -69,14 +70,18 @@ func (k *Cordon) uncordoned(t *step.Task, value string) (paths []string) {
 func (k *Cordon) value(t *step.Task) (value *string, known bool) {
 	own := k.shown[cordonKey(t)].Own
 	namesPaths := own != nil && *own != "" && *own != allLogDirs
-	hasList := namesPaths && len(k.disks.Dirs[*t.Step.Broker]) > 1
+	hasSeveralDirs := len(k.disks.Dirs[*t.Step.Broker]) > 1
+	hasList := namesPaths && hasSeveralDirs // The path of a broker's only log dir means the same as "*".
 	before := k.session.Recorded.Cordons[*t.Step.Broker]
-	switch {
-	case *t.Step.Cordon && hasList:
+	if *t.Step.Cordon {
+		if !hasList {
+			return new(allLogDirs), true
+		}
 		extended := append([]string{*own}, k.uncordoned(t, *own)...)
 		return new(strings.Join(extended, ",")), true
-	case *t.Step.Cordon:
-		return new(allLogDirs), true
+	}
+	// The task is an uncordon.
+	switch {
 	case !hasList:
 		return nil, true
 	case strings.HasPrefix(*own, before+","): // A drain has appended to the list that the journal remembers.
@@ -113,14 +118,14 @@ func (k *Cordon) Read(tasks []*step.Task) (err error) {
 // task still completes with a warning, because a drain works without its cordon.
 func (k *Cordon) Check(t *step.Task) step.Observation {
 	shown := k.shown[cordonKey(t)]
-	value, known := k.value(t)
-	isAsPlanned := state.SameOverride(shown.Own, value)
+	wanted, isWantedKnown := k.value(t)
+	isAsPlanned := state.SameOverride(shown.Own, wanted)
 	isAcceptedCordon := *t.Step.Cordon && t.Reply != step.Unconfirmed
 	isOverdue := !t.MismatchSince.IsZero() && k.session.View.At.Sub(t.MismatchSince) >= state.LagTimeout
 	switch {
 	case !shown.Known:
 		return step.Unreadable("%s cannot be read", cordonKey(t))
-	case !known:
+	case !isWantedKnown:
 		return step.Conflict("%s is %q, and the journal does not say which of these a drain has added. "+
 			"Remove those with kafka-configs", state.CordonConfig, *shown.Own)
 	case !isAsPlanned && isAcceptedCordon && isOverdue:
@@ -136,7 +141,8 @@ func (k *Cordon) Check(t *step.Task) step.Observation {
 	return step.Completed
 }
 
-// inheritsFullCordon reports whether all log dirs of a task's broker are cordoned, although it has no override.
+// inheritsFullCordon reports whether all log dirs of a task's broker are cordoned, although the broker has no
+// override of cordoned.log.dirs.
 func (k *Cordon) inheritsFullCordon(t *step.Task, shown session.Reading) bool {
 	return shown.Own == nil && shown.Effective.Value != "" && len(k.uncordoned(t, shown.Effective.Value)) == 0
 }

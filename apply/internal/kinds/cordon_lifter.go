@@ -49,7 +49,8 @@ func newCordonLifter(s *session.Session, p *plans.Plan) *cordonLifter {
 		}
 		live := s.View.Broker(b.ID)
 		isCordoned := live != nil && live.Cordoned
-		cordonComesLater := b.Cordons != nil && !isCordoned // The plan sets it, so there is nothing to lift yet.
+		planChangesCordon := b.Cordons != nil
+		cordonComesLater := planChangesCordon && !isCordoned // The plan sets it, so there is nothing to lift yet.
 		if b.KeepsCordon && b.LiftsCordon && !cordonComesLater {
 			c.liftable = append(c.liftable, b.ID)
 		}
@@ -76,20 +77,26 @@ func (c *cordonLifter) lift(needed map[state.BrokerID]bool) (mustWait bool, err 
 func (c *cordonLifter) liftOne(id state.BrokerID) error {
 	key := temporary.BrokerKey(id, state.CordonConfig)
 	shown, err := c.session.ReadConfigs([]temporary.Key{key}, nil)
-	if err != nil || shown[key].Own == nil {
+	if err != nil {
 		return err
 	}
+	cordonedDirs := shown[key].Own
+	if cordonedDirs == nil {
+		return nil // The broker shows no cordon of its own, or did not answer.
+	}
 	if _, isRecorded := c.session.Recorded.Lifted[id]; !isRecorded {
-		if err := c.record(func(lifted map[state.BrokerID]string) { lifted[id] = *shown[key].Own }); err != nil {
+		if err := c.record(func(lifted map[state.BrokerID]string) { lifted[id] = *cordonedDirs }); err != nil {
 			return err
 		}
 	}
-	// The log dirs that somebody had cordoned before the drain stay cordoned.
-	var rest *string
-	if earlier := c.session.Recorded.Cordons[id]; strings.HasPrefix(c.session.Recorded.Lifted[id], earlier+",") {
-		rest = &earlier
+	// The log dirs that somebody had cordoned before the drain stay cordoned. A drain appends to their list,
+	// so "/b" becomes "/b,/a".
+	beforeDrain, duringDrain := c.session.Recorded.Cordons[id], c.session.Recorded.Lifted[id]
+	var stillCordoned *string
+	if strings.HasPrefix(duringDrain, beforeDrain+",") {
+		stillCordoned = &beforeDrain
 	}
-	accepted, err := c.write(id, rest)
+	accepted, err := c.write(id, stillCordoned)
 	if accepted {
 		c.liftedAt[id] = c.session.Clock.Now()
 		c.report(event.CordonLifted, id, "Lifted the cordon of broker %d while leaders move")
@@ -99,9 +106,9 @@ func (c *cordonLifter) liftOne(id state.BrokerID) error {
 
 // restore restores the lifted cordons of live brokers, except the given ones. It forgets a cordon whose drain
 // is no longer declared.
-func (c *cordonLifter) restore(needed map[state.BrokerID]bool) error {
+func (c *cordonLifter) restore(keepLifted map[state.BrokerID]bool) error {
 	for _, id := range c.lifted() {
-		if needed[id] || !c.canWrite(id) {
+		if keepLifted[id] || !c.canWrite(id) {
 			continue
 		}
 		if slices.Contains(c.declared, id) {

@@ -28,6 +28,7 @@ type CreateTopic struct {
 	disks    *disks.Disks
 	settings *settings.Settings
 
+	// shown has the topic configs that the last Read has found in the cluster.
 	shown map[temporary.Key]session.Reading
 }
 
@@ -63,8 +64,9 @@ func (k *CreateTopic) Check(t *step.Task) step.Observation {
 		return step.NotStarted
 	}
 	why, remedy := differsFrom(k.session.View, topic, t.Step)
-	isCausedByCluster := t.Reply == step.CarriedOut && remedy != nil
-	if why != "" && isCausedByCluster {
+	isCreatedByTask := t.Reply == step.CarriedOut
+	mayBeCausedByCluster := remedy != nil
+	if why != "" && isCreatedByTask && mayBeCausedByCluster {
 		return step.Altered("the cluster has created it, but %s", why).With(remedy)
 	}
 	if why != "" {
@@ -79,7 +81,7 @@ func (k *CreateTopic) Check(t *step.Task) step.Observation {
 		switch {
 		case sameOverride(key, shown.Own, c.After):
 			continue // This config is as planned.
-		case t.Reply == step.CarriedOut:
+		case isCreatedByTask:
 			return step.Altered("the cluster accepted %s, but it is %s. Either somebody has changed it, %s",
 				describeChange(c), state.QuoteValue(shown.Own), adviceIfIgnored(c))
 		default:
@@ -108,8 +110,8 @@ func (k *CreateTopic) Gate(t *step.Task) *event.Blocker {
 // topic's declared one.
 func (k *CreateTopic) Admit(ready []*step.Task) ([]*step.Task, error) {
 	ready = k.nextBatch(ready)
-	holds := lists.Map(ready, func(t *step.Task) temporary.Key { return temporary.MinISRKey(t.Topic) })
-	if err := k.settings.Forget(holds); err != nil {
+	minISRKeys := lists.Map(ready, func(t *step.Task) temporary.Key { return temporary.MinISRKey(t.Topic) })
+	if err := k.settings.Forget(minISRKeys); err != nil {
 		return nil, err
 	}
 	return ready, k.disks.AssignNewPartitions(ready)
@@ -156,7 +158,8 @@ func differsFrom(v *session.View, t *state.Topic, s *plans.Step) (why string, re
 // until then.
 func awaitLeaders(t *state.Topic, s *plans.Step) step.Observation {
 	for _, p := range t.Partitions {
-		if int(p.ID) >= s.Growth().Before && p.Leader == state.NoLeader {
+		isNew := int(p.ID) >= s.Growth().Before
+		if isNew && p.Leader == state.NoLeader {
 			tp := state.TopicPartition{Topic: t.Name, Partition: p.ID}
 			blocker := event.PartitionBlocker("leader", tp, event.NoBroker, "Start one of its brokers.", "it has no leader yet")
 			return step.InProgress(blocker)

@@ -45,7 +45,8 @@ func (*DeleteTopic) Rights(s *plans.Step) []state.Right {
 func (k *DeleteTopic) Check(t *step.Task) step.Observation {
 	topic := k.session.View.Topic(t.Topic)
 	// A client can auto-create the topic again right after its deletion.
-	if topic == nil || (t.Ours && k.job.IsRecreated(topic)) {
+	wasRequested := t.Ours
+	if topic == nil || (wasRequested && k.job.IsRecreated(topic)) {
 		return step.Completed
 	}
 	return step.NotStarted
@@ -57,9 +58,10 @@ func (k *DeleteTopic) Request(ctx context.Context, tasks []*step.Task) ([]error,
 
 func (*DeleteTopic) Destroys(*plans.Step) bool { return true }
 
+// Unconsented returns why the plan's consent does not cover deleting the live topic, or "" if it does.
 func (k *DeleteTopic) Unconsented(s *plans.Step, live *state.Snapshot) string {
 	if k.job.Plan.Hosted() {
-		live = live.Hosted()
+		live = live.Hosted() // If such a cluster denies reading its log dirs, it counts as offering no sizes.
 	}
 	if why := k.whyNotDeletable(s, live); why != "" {
 		return "not deleted, because " + why

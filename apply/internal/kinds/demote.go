@@ -21,6 +21,9 @@ import (
 //
 // That also works during one of ballast's own moves, which keeps the bytes that it has copied. The set of
 // replicas never changes, and the new leader is in sync. So a demotion starts even on an unhealthy cluster.
+//
+// A task's Move is only that reorder. The partition's Assignment is its whole change in the plan, which can also move
+// replicas to other brokers afterwards.
 type Demote struct {
 	step.Basic
 	session       *session.Session
@@ -56,7 +59,7 @@ func (k *Demote) Tasks(steps []*plans.Step) []*step.Task {
 }
 
 func (k *Demote) Rights(s *plans.Step) []state.Right {
-	if slices.ContainsFunc(k.cordons.liftable, s.Reorders) {
+	if mayLiftCordon := slices.ContainsFunc(k.cordons.liftable, s.Reorders); mayLiftCordon {
 		return []state.Right{{Operation: state.OpAlter}, {Operation: state.OpAlterConfigs}}
 	}
 	return []state.Right{{Operation: state.OpAlter}}
@@ -74,7 +77,7 @@ func (k *Demote) Check(t *step.Task) step.Observation {
 	a := k.job.Assignment(t.Partition())
 	changesBrokers := !state.SameSet(a.Before, a.After)
 	hasMoveBegun := p.IsOn(a.After) || (changesBrokers && p.IsMovingTo(a.After))
-	hasPlannedReplicas := hasMoveBegun || a.IsStopover(p.Target())
+	hasPlannedReplicas := hasMoveBegun || a.IsStopover(p.Target()) // The reordered list is one such stopover.
 	hasPlannedLeader := p.Leader == t.Move.After[0]
 	hasLeaderChanged := p.Leader != a.LeaderBefore && p.Leader != state.NoLeader
 	if hasPlannedReplicas && (hasPlannedLeader || hasLeaderChanged) {
@@ -126,8 +129,8 @@ func (k *Demote) handoverGate(t *step.Task) *event.Blocker {
 // Admit lifts the cordons that block ready tasks, and restores the cordons that no longer block any task. It starts as
 // many tasks as the limit on leader changes allows.
 func (k *Demote) Admit(ready []*step.Task) ([]*step.Task, error) {
-	stillNeeded := k.brokersToSubmit(lists.Filter(k.tasks, (*step.Task).Active))
-	if err := k.cordons.restore(stillNeeded); err != nil {
+	keepLifted := k.brokersToSubmit(lists.Filter(k.tasks, (*step.Task).Active))
+	if err := k.cordons.restore(keepLifted); err != nil {
 		return nil, err
 	}
 	if mustWait, err := k.cordons.lift(k.brokersToSubmit(ready)); mustWait || err != nil {
@@ -138,7 +141,7 @@ func (k *Demote) Admit(ready []*step.Task) ([]*step.Task, error) {
 	demotions := slices.DeleteFunc(ready, k.isHandover)
 	ready = append(demotions, handovers...)
 	return lists.Filter(ready, func(t *step.Task) bool {
-		isAlreadyCounted := t.Retries > 0
+		isAlreadyCounted := t.Retries > 0 // The first attempt has counted against the limit.
 		return isAlreadyCounted || k.leaderChanges.TryElection(t.Partition(), k.session.View.At)
 	}), nil
 }

@@ -56,7 +56,9 @@ func (k *ElectLeaders) Check(t *step.Task) step.Observation {
 		return step.TopicMissing
 	case p.Leader == t.Move.After[0] && p.IsOn(t.Move.After):
 		return step.Completed
-	case t.Blocked(), p.InFlight(), p.IsOn(t.Move.After):
+	case t.Blocked(), p.InFlight(): // An earlier task or a running move can still bring the planned replicas.
+		return step.NotStarted
+	case p.IsOn(t.Move.After): // The replicas are as planned, but the first one does not lead.
 		return step.NotStarted
 	}
 	return step.Conflict("its replicas are %v, not %v", p.Replicas, t.Move.After)
@@ -66,7 +68,7 @@ func (k *ElectLeaders) Check(t *step.Task) step.Observation {
 func (k *ElectLeaders) Gate(t *step.Task) *event.Blocker {
 	p := k.session.View.Partition(t.Partition())
 	preferred := t.Move.After[0]
-	if !p.IsOn(t.Move.After) {
+	if !p.IsOn(t.Move.After) { // The partition is moving. Otherwise Check would have reported a conflict.
 		return k.health.RunningMove(t.Partition())
 	}
 	if !slices.Contains(p.ISR, preferred) || !k.session.View.Alive[preferred] {

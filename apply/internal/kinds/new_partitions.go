@@ -27,9 +27,9 @@ func (k *newPartitions) Tasks(steps []*plans.Step) []*step.Task {
 	return k.tasks
 }
 
-// Receivers returns all live brokers if the cluster places the replicas itself.
+// Receivers returns the brokers that get a replica. If the cluster places the replicas, any live broker can get one.
 func (k *newPartitions) Receivers(t *step.Task) []state.BrokerID {
-	if len(t.Step.Moves) == 0 {
+	if clusterPlacesReplicas := len(t.Step.Moves) == 0; clusterPlacesReplicas {
 		return k.session.View.LiveBrokers()
 	}
 	return slices.Concat(step.ReplicaLists(t.Step.Moves)...)
@@ -39,7 +39,8 @@ func (*newPartitions) IsShown(t *step.Task, topic *state.Topic) bool {
 	return len(topic.Partitions) >= t.Step.Growth().After
 }
 
-// nextBatch returns the first of the ready tasks that fit into maxUnseenPartitions. A larger task starts alone.
+// nextBatch returns as many of the ready tasks, in order, as fit into maxUnseenPartitions. A task that exceeds the
+// limit by itself starts alone.
 func (k *newPartitions) nextBatch(ready []*step.Task) []*step.Task {
 	added := func(t *step.Task) int { return t.Step.Growth().After - t.Step.Growth().Before }
 	unseen := 0

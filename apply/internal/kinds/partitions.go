@@ -51,6 +51,7 @@ func (k *AddPartitions) Check(t *step.Task) step.Observation {
 		return step.NotStarted
 	}
 	why, remedy := differsFrom(k.session.View, topic, t.Step)
+	// There is a remedy only for differences that a cluster can cause itself, by overriding the request.
 	isCausedByCluster := t.Reply == step.CarriedOut && remedy != nil
 	if why != "" && isCausedByCluster {
 		return step.Altered("the cluster has added them, but %s", why).With(remedy)
@@ -78,19 +79,22 @@ func (k *AddPartitions) Gate(t *step.Task) *event.Blocker {
 			continue
 		}
 		tp := state.TopicPartition{Topic: t.Topic, Partition: p.ID}
-		if _, ours := k.session.Recorded.Moves[tp]; !ours || k.session.View.Ending[tp] {
+		_, isOurs := k.session.Recorded.Moves[tp]
+		hasJustEnded := k.session.View.Ending[tp] // The metadata still shows such a move.
+		if !isOurs || hasJustEnded {
 			return k.health.RunningMove(tp)
 		}
 		return event.PartitionBlocker("topic_still", tp, event.NoBroker, "",
 			"it is moving to %v, and new partitions have to wait for that", p.Target()).With(health.CancelOwnMoves).UntilMoved()
 	}
-	has := len(topic.Partitions[0].Replicas)
-	if planned := len(t.Step.Moves[0].After); has != planned {
+	factor := len(topic.Partitions[0].Replicas)
+	if planned := len(t.Step.Moves[0].After); factor != planned {
 		first := state.TopicPartition{Topic: t.Topic}
 		// Until state.LagTimeout, the brokers may only be late to show a move of partition 0.
 		isLasting := t.Blocker != nil && k.session.View.At.Sub(t.BlockedSince) >= state.LagTimeout
 		return event.PartitionBlocker("topic_still", first, event.NoBroker, "Check why it was not moved.",
-			"it has %s, and Kafka gives new partitions the same number, not %d", phrase.Count(has, "replica"), planned).
+			"it has %s, and Kafka gives new partitions the same number, not %d",
+			phrase.Count(factor, "replica"), planned).
 			LastingIf(isLasting)
 	}
 	return k.health.NewPartitionsGate(t.Step.Moves)

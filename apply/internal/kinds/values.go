@@ -77,7 +77,7 @@ func (k *SetValues) withValues(s *state.Snapshot) (*state.Snapshot, error) {
 			return err
 		}
 		for _, kind := range kinds {
-			// An error causes a retry, which would not help if access was denied.
+			// Returning an error makes RetryRead try again. That would not help if access was denied.
 			if set := live.Values[kind.Block]; set.Unreadable != "" && !set.Denied {
 				return errors.New(set.Unreadable)
 			}
@@ -102,9 +102,9 @@ func (k *SetValues) Precondition() error {
 			unknown = append(unknown, c.Kind().Noun+": "+cmp.Or(set.Unreadable, "the cluster does not offer them"))
 			continue
 		}
-		// A loss that the plan itself shows without consent is left to apply.CheckPlan, which gives better advice.
-		planLacksConsent := !c.AllowDataLoss && c.LosesData()
-		if !planLacksConsent {
+		// If the plan already shows a loss without consent, apply.CheckPlan refuses it, with better advice.
+		isRefusedByCheckPlan := !c.AllowDataLoss && c.LosesData()
+		if !isRefusedByCheckPlan {
 			losses = append(losses, c.UnconsentedLosses(live, k.job.Plan.Changes)...)
 		}
 	}
@@ -119,7 +119,8 @@ func (k *SetValues) Precondition() error {
 func (k *SetValues) Destroys(s *plans.Step) bool {
 	kind := k.change(s).Kind()
 	return slices.ContainsFunc(s.Config, func(c plans.StepConfig) bool {
-		return plans.CanDeleteRecords(kind.Key(c.Name).Topic)
+		topicConfig := kind.Key(c.Name).Topic // Topics inherit log.retention.ms as retention.ms, for example.
+		return plans.CanDeleteRecords(topicConfig)
 	})
 }
 

@@ -99,7 +99,7 @@ func (c *cancellation) runRounds() error {
 		if len(c.pending) == 0 {
 			break
 		}
-		if len(c.showsBy) > 0 {
+		if awaitsMetadata := len(c.showsBy) > 0; awaitsMetadata {
 			lag.Report(c.session, "the cancel of "+phrase.List("%s", lists.Map(c.pending, plans.Move.Key)))
 		}
 		if err := c.session.Sleep(cancelPoll); err != nil {
@@ -163,7 +163,7 @@ func (c *cancellation) send(stage cancelStage, moves []plans.Move) error {
 	}
 	write := journal.Write{Op: journal.OpCancel, Moves: moves}
 	requests := lists.Map(moves, func(m plans.Move) state.Reassignment {
-		return state.Reassignment{TopicPartition: m.Key()}
+		return state.Reassignment{TopicPartition: m.Key()} // A request without replicas cancels the move.
 	})
 	if stage == sendReorder {
 		write.Op = journal.OpReorder
@@ -180,9 +180,10 @@ func (c *cancellation) send(stage cancelStage, moves []plans.Move) error {
 	for i, m := range moves {
 		answer := errs[i]
 		switch {
-		case session.OutcomeOf(answer) != session.Rejected:
+		case session.OutcomeOf(answer) != session.Rejected: // Kafka has carried out the request, or may have.
 			c.showsBy[m.Key()] = c.session.Clock.Now().Add(settings.ResendAfter(answer))
 			if answer == nil {
+				// An accepted cancel can set the mark, and an accepted reorder clears it.
 				c.needsReorder[m.Key()] = stage == sendCancel && changesOrder(c.session.View.Partition(m.Key()), m)
 			}
 		case errors.Is(answer, kerr.NoReassignmentInProgress), errors.Is(answer, kerr.UnknownTopicOrPartition):

@@ -18,7 +18,8 @@ import (
 // A cancel drops all new replicas of a move. That includes a replica that is already in sync, and that the
 // partition may now need to reach its min ISR.
 //
-// SafeToCancel also refuses a retargeted move: see plans.RunningMove.Inherited.
+// SafeToCancel also refuses a move that took over new replicas when it was given a new target. See
+// plans.RunningMove.Inherited.
 func SafeToCancel(s *session.Session, moves []plans.Move) (safe []plans.Move, refused []step.Left, err error) {
 	if len(moves) == 0 {
 		return nil, nil, nil
@@ -41,12 +42,12 @@ func SafeToCancel(s *session.Session, moves []plans.Move) (safe []plans.Move, re
 		stopsWrites := func(answer *state.Snapshot) bool {
 			return cancelStopsWrites(s.View, m, answer.Partition(m.Key()), minISR)
 		}
-		at := slices.IndexFunc(answers, stopsWrites)
-		if at < 0 {
+		firstUnsafe := slices.IndexFunc(answers, stopsWrites)
+		if firstUnsafe < 0 {
 			safe = append(safe, m)
 			continue
 		}
-		stillInSync := len(afterCancel(m, answers[at].Partition(m.Key())).ISR)
+		stillInSync := len(afterCancel(m, answers[firstUnsafe].Partition(m.Key())).ISR)
 		refused = append(refused, refusedCancel(m, fmt.Sprintf(
 			"it would keep only %s in sync, and could refuse writes with acks=all. "+
 				"Start its brokers, or lower the topic's min.insync.replicas to %d",
@@ -92,7 +93,7 @@ func cancelStopsWrites(v *session.View, m plans.Move, p *state.Partition, minISR
 		// No replica would be left in sync. The function Cancel, or Kafka itself, refuses such a cancel
 		// with a more exact reason, so it is not reported here.
 		return false
-	case minISR == 0:
+	case minISR == 0: // In the worst case, writes need all replicas.
 		return len(after.ISR) < len(after.Replicas)
 	}
 	return v.Writable(p, minISR) && !v.Writable(after, minISR)

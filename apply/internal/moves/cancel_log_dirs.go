@@ -48,16 +48,16 @@ func CancelLogDirMoves(
 		answers := s.Cluster.ReplicaSizes(s.ReadCtx, partitionsByBroker(moves))
 		overdue := s.Clock.Now().Sub(began) > session.MetadataGracePeriod
 		var unanswered, moving []plans.LogDirMove
-		var requests []state.AlterLogDir
+		var requests []state.AlterLogDir // requests[i] cancels moving[i].
 		for _, m := range moves {
 			answer, answered := answers[m.Broker]
-			dir, future := answer.Find(m.TopicPartition)
+			currentDir, futureDir := answer.Find(m.TopicPartition)
 			lastErr, wasSent := lastErrs[m.Request()]
 			// If the move finishes right before the cancel arrives, the cancel starts a move back to the
 			// old log dir. That move has to be cancelled too.
-			isMoving := future == m.To || (wasSent && future == m.From)
+			isMoving := futureDir == m.To || (wasSent && futureDir == m.From)
 			hasStopped := answered && !isMoving
-			hasArrived := dir == m.To
+			hasArrived := currentDir == m.To
 			mustGiveUp := overdue || !s.View.Alive[m.Broker] || session.OutcomeOf(lastErr) == session.Rejected
 			switch {
 			case hasStopped && wasSent && !hasArrived:
@@ -68,7 +68,8 @@ func CancelLogDirMoves(
 				refused = append(refused, refusedDirCancel(m, lastErr))
 			case answered:
 				moving = append(moving, m)
-				requests = append(requests, state.AlterLogDir{TopicPartition: m.TopicPartition, Broker: m.Broker, Path: dir})
+				cancel := state.AlterLogDir{TopicPartition: m.TopicPartition, Broker: m.Broker, Path: currentDir}
+				requests = append(requests, cancel)
 			default:
 				unanswered = append(unanswered, m)
 			}

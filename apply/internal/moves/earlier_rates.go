@@ -26,7 +26,7 @@ func (t *throttles) keepsRate(m *move) bool {
 	if hasNoThrottleSetting && !t.wasSlowed(m) {
 		return true
 	}
-	if later := m.later; later != nil {
+	if later := m.later; later != nil { // This run's plan moves the same partition again.
 		isAboutToBeCancelled := later.replacement == plans.CancelFirst && later.Active() && later.Blocker == nil
 		return isAboutToBeCancelled
 	}
@@ -37,8 +37,8 @@ func (t *throttles) keepsRate(m *move) bool {
 func earlierRates(s *session.Session, job *step.Job) map[temporary.Key]int64 {
 	rates := map[temporary.Key]int64{}
 	for key, record := range s.Recorded.Settings {
-		id, isRate := key.Broker()
-		if !isRate {
+		id, isOfBroker := key.Broker()
+		if !isOfBroker {
 			continue
 		}
 		value := record.Latest()
@@ -52,7 +52,7 @@ func earlierRates(s *session.Session, job *step.Job) map[temporary.Key]int64 {
 	return rates
 }
 
-// initialOverride is like initialRate, but knows only a rate that is set on the broker itself, and not a default.
+// initialOverride returns the rate that was set on a broker itself when the command started. A default does not count.
 func initialOverride(job *step.Job, key temporary.Key) (rate int64, known bool) {
 	id, _ := key.Broker()
 	rate, known = initialRate(job, key)

@@ -28,6 +28,7 @@ func (k *Reassign) IsShown(t *step.Task, topic *state.Topic) bool {
 	replicas := topic.Partitions[t.Move.Partition].Replicas
 	target := t.Move.After
 	if len(k.Receivers(t)) == 0 {
+		// The move only reorders or drops replicas, so even the old list can begin with the target's brokers.
 		return slices.Equal(replicas, target)
 	}
 	return len(replicas) >= len(target) && state.SameSet(replicas[:len(target)], target)

@@ -27,7 +27,8 @@ import (
 
 // MoveLogDir is the kind of step that moves a replica between the log dirs of one broker (KIP-113). The
 // metadata does not show such a move. Only DescribeLogDirs does, as a future replica in the target log
-// dir.
+// dir. In an entry of disks.Logs, Dir is the replica's current log dir. Future is the log dir that
+// receives the copy, or nil if no move is running.
 type MoveLogDir struct {
 	step.Basic
 	session  *session.Session
@@ -63,8 +64,8 @@ type dirMove struct {
 	size int64
 	// arrived is how many bytes are in the target log dir.
 	arrived int64
-	// source is the size of the original replica at the start of the current trafficWindow.
-	source sample
+	// windowStart is the size of the original replica at the start of the current trafficWindow.
+	windowStart sample
 	// writeRate is how many bytes per second producers write to the replica. Retention stops during the
 	// move, so the growth of the replica shows this rate.
 	writeRate int64
@@ -85,8 +86,8 @@ type dirBroker struct {
 	advanced time.Time
 	// stalled is set if a move in progress has stalled. It blocks the broker's pending moves.
 	stalled *event.Blocker
-	// throttled is true once a move has started or is about to start, so that the broker needs a throttle.
-	throttled bool
+	// needsThrottle is true once a move has started or is about to start.
+	needsThrottle bool
 	// rate is the throttle that the last round has asked for.
 	rate string
 	// copied is how many bytes the moves have copied in this run.
@@ -166,7 +167,8 @@ func (k *MoveLogDir) Read(tasks []*step.Task) error {
 	for _, t := range tasks {
 		id := t.DirMove.Broker
 		canAsk := k.session.View.Alive[id] && !now.Before(k.brokers[id].askAgain)
-		if canAsk && !t.Blocked() {
+		awaitsOtherTask := t.Blocked()
+		if canAsk && !awaitsOtherTask {
 			ask[id] = append(ask[id], t.Partition())
 		}
 	}
@@ -218,16 +220,16 @@ func (k *MoveLogDir) measure(m *dirMove) {
 	if log.Future == nil {
 		return
 	}
-	isFirstReading := m.source.at.IsZero()
+	isFirstReading := m.windowStart.at.IsZero()
 	if left := m.size - log.FutureBytes; left < m.leastLeft || isFirstReading {
 		m.leastLeft = left
 		k.brokers[m.replica.Broker].advanced = k.measured
 	}
-	if passed := k.measured.Sub(m.source.at); passed >= trafficWindow {
+	if passed := k.measured.Sub(m.windowStart.at); passed >= trafficWindow {
 		if !isFirstReading {
-			m.writeRate = max(0, m.size-m.source.bytes) / int64(passed/time.Second)
+			m.writeRate = max(0, m.size-m.windowStart.bytes) / int64(passed/time.Second)
 		}
-		m.source = sample{k.measured, m.size}
+		m.windowStart = sample{k.measured, m.size}
 	}
 }
 
@@ -244,7 +246,7 @@ func (k *MoveLogDir) Check(t *step.Task) step.Observation {
 	case !slices.Contains(p.Replicas, id):
 		return step.Conflict("it is no longer on this broker")
 	case t.Blocked():
-		return step.NotStarted // The log dirs are not read for blocked tasks. Gate waits for a reading.
+		return step.NotStarted // Read skips a task that waits for another. Gate later waits for a reading.
 	case isOfEarlierRun && !k.session.View.Alive[id]:
 		down := event.ClusterBlocker(stallGate, id, "Start it. Its move then continues.", "broker %d is down", id)
 		return step.InProgress(down.LastingIf(k.health.WasDead[id]))
@@ -273,7 +275,8 @@ func (k *MoveLogDir) Check(t *step.Task) step.Observation {
 // stall returns a blocker if no move on the broker of m has advanced for stall_timeout, and otherwise nil.
 func (k *MoveLogDir) stall(m *dirMove) *event.Blocker {
 	idle := k.measured.Sub(k.brokers[m.replica.Broker].advanced)
-	timeout := max(k.job.Limits.StallTimeout.Duration(), k.session.Poll.Rounds(4)) + 2*trafficWindow
+	minTimeout := k.session.Poll.Rounds(4) // Progress shows only once per round, and a large cluster has long rounds.
+	timeout := max(k.job.Limits.StallTimeout.Duration(), minTimeout) + 2*trafficWindow
 	if k.job.Limits.StallTimeout == 0 || idle < timeout {
 		return nil
 	}
@@ -381,7 +384,7 @@ func (k *MoveLogDir) prepareThrottle(id state.BrokerID) {
 	if rates := k.rates(); rates != nil {
 		rates.StopInheriting()
 	}
-	k.brokers[id].throttled = true
+	k.brokers[id].needsThrottle = true
 }
 
 // awaitsThrottle reports whether the run has a throttle that a broker has not confirmed yet.
@@ -392,8 +395,8 @@ func (k *MoveLogDir) awaitsThrottle(id state.BrokerID) bool {
 // timeToCopy estimates how long the rest of a move takes at the full throttle.
 func (k *MoveLogDir) timeToCopy(m *dirMove) time.Duration {
 	left := max(0, m.size-k.disks.Logs[m.replica].FutureBytes)
-	const longest = 1e9 // This many seconds still fit into a Duration.
-	seconds := min(longest, schedule.CopySeconds(left, k.limit(), m.writeRate))
+	const maxSeconds = 1e9 // This many seconds still fit into a Duration.
+	seconds := min(maxSeconds, schedule.CopySeconds(left, k.limit(), m.writeRate))
 	return max(session.ShortestWait, time.Duration(seconds*float64(time.Second)))
 }
 
@@ -521,14 +524,15 @@ func (k *MoveLogDir) wantRates(wanted temporary.Wanted) {
 		key := temporary.LogDirRateKey(id)
 		willStart := m.Status == step.Pending && m.WillRun(k.session.Stopping)
 		if willStart {
-			uses.addOwn(key) // This move queues behind those of earlier runs, so these get this run's rate too.
+			uses.addOwn(key) // Moves of earlier runs get this run's rate too, because this move waits for them.
 		}
-		isAboutToStart := willStart && k.brokers[id].throttled
+		isAboutToStart := willStart && k.brokers[id].needsThrottle
 		runsUnpaused := k.isOwnInFlight(m) && k.session.Pause == nil
 		if isAboutToStart || runsUnpaused {
 			writeRates[id] += m.writeRate
 			hasMoveToStart[id] = hasMoveToStart[id] || isAboutToStart
-			uses.add(key, m.Unrelated)
+			keepsEarlierRate := m.Unrelated // The move is outside -target.
+			uses.add(key, keepsEarlierRate)
 		}
 	}
 	for key, bytesPerSecond := range k.rates().LogDirThrottles(k.session.View.At, writeRates) {
@@ -536,6 +540,7 @@ func (k *MoveLogDir) wantRates(wanted temporary.Wanted) {
 		b := k.brokers[id]
 		newRate := strconv.FormatInt(bytesPerSecond, 10)
 		// A rate that changed in every round would never be confirmed, and the next move would never start.
+		// So only a cut replaces a rate that the broker has yet to confirm.
 		awaitsConfirmation := hasMoveToStart[id] && k.throttles().isUnconfirmed(key, b.rate, id)
 		if !awaitsConfirmation || isCut(b.rate, newRate) {
 			b.rate = newRate

@@ -165,7 +165,7 @@ func TestWhichThrottleLogDirMovesNeed(t *testing.T) {
 		f.second.Status = step.Succeeded
 		f.first.Status = c.status
 		f.first.cancelRefused = c.stuck
-		f.broker.throttled = c.admitted
+		f.broker.needsThrottle = c.admitted
 		f.first.writeRate = c.produced
 		f.ThrottleGiven = c.flag
 		f.Stopping = c.stopping

@@ -72,8 +72,8 @@ type copyProgress struct {
 
 	// counted has the bytes of each copy that are already included in meter.received and meter.sent.
 	counted map[state.BrokerID]int64
-	// isCounted means that the move has ended, and that meter.received and meter.sent include all of its bytes.
-	isCounted bool
+	// isFullyCounted means that the move has ended, and that meter.received and meter.sent include all of its bytes.
+	isFullyCounted bool
 
 	// copyFrom is the offset at which the copies start. See state.Offsets.CopyFrom. It no longer changes
 	// once the move has started.
@@ -86,8 +86,8 @@ type copyProgress struct {
 	backlog sample
 	// behindSince is when the backlog stopped shrinking. It is zero while the backlog shrinks.
 	behindSince time.Time
-	// leastBacklog is the backlog at behindSince.
-	leastBacklog int64
+	// backlogToBeat is the backlog at behindSince. The move counts as falling behind until its backlog is smaller.
+	backlogToBeat int64
 	// warned is true once the run has warned that the move falls behind.
 	warned bool
 	writeMeter
@@ -274,7 +274,8 @@ func (m *meter) pendingToMeasure() (due []*move) {
 // based on a size that is hours old. If a leader does not answer, the partition's size becomes unknown.
 func (m *meter) measureBeforeStart(moves []*move) {
 	stale := lists.Filter(moves, func(mv *move) bool { return !mv.hasFreshSize && len(mv.receivers) > 0 })
-	if len(stale) == 0 || m.leadersAsked.IsZero() {
+	isBeforeFirstReading := m.leadersAsked.IsZero()
+	if len(stale) == 0 || isBeforeFirstReading {
 		return
 	}
 	for _, mv := range stale {
@@ -293,7 +294,7 @@ func (m *meter) measureBeforeStart(moves []*move) {
 func (m *meter) copied() map[temporary.Key]int64 {
 	var unknown []state.BrokerID
 	for _, mv := range m.queue.front {
-		if mv.Status == step.Pending || mv.isCounted {
+		if mv.Status == step.Pending || mv.isFullyCounted {
 			continue
 		}
 		m.countNewBytes(mv)
@@ -332,7 +333,7 @@ func (m *meter) countNewBytes(mv *move) {
 		mv.counted[id] = bytes
 	}
 	if mv.Finished() {
-		mv.isCounted = true
+		mv.isFullyCounted = true
 		mv.counted, mv.onDisk = nil, nil
 	}
 }
@@ -340,7 +341,8 @@ func (m *meter) countNewBytes(mv *move) {
 // readLogDirs sends the queries, except to brokers that are down or unresponsive. It reports whether it sent any.
 func (m *meter) readLogDirs(ask sizeQueries) bool {
 	maps.DeleteFunc(ask, func(id state.BrokerID, _ []state.TopicPartition) bool {
-		return !m.session.View.Alive[id] || m.measured.Before(m.unresponsive[id])
+		askAgainAt := m.unresponsive[id]
+		return !m.session.View.Alive[id] || m.measured.Before(askAgainAt)
 	})
 	if len(ask) == 0 {
 		return false
@@ -534,6 +536,7 @@ func (m *move) stalled() bool { return m.Blocker != nil && m.Blocker.Gate == sta
 // twice as long. The run does not wait for such a move.
 func (m *meter) stall(mv *move, p *state.Partition) *event.Blocker {
 	now := m.session.View.At
+	// Rounds take longer on a large cluster, so the timeout and the backlog window each span at least a few rounds.
 	timeout := max(m.job.Limits.StallTimeout.Duration(), m.session.Poll.Rounds(4))
 	if mv.advanced.IsZero() {
 		mv.advanced = now.Add(slowStart)
@@ -543,7 +546,8 @@ func (m *meter) stall(mv *move, p *state.Partition) *event.Blocker {
 	catchUpTimeout := 2 * max(timeout, 4*trafficWindow)
 	neverCatchesUp := mv.fallsBehind() && now.Sub(mv.behindSince) >= catchUpTimeout
 	stalled := standsStill || neverCatchesUp
-	if m.job.Limits.StallTimeout == 0 || !stalled {
+	isCheckOff := m.job.Limits.StallTimeout == 0
+	if isCheckOff || !stalled {
 		return nil
 	}
 	return m.explainStall(mv, p, standsStill).LastingIf(true)
@@ -559,11 +563,12 @@ func (m *meter) explainStall(mv *move, p *state.Partition, standsStill bool) *ev
 	added := state.Without(p.Adding, p.Removing)
 	silent := lists.Filter(added, m.isUnresponsive)
 	cannotStart := lists.Filter(added, func(id state.BrokerID) bool {
-		was := m.job.Initial.Partition(mv.Partition())
-		if was == nil || m.sizes[mv.Partition()] != 0 {
+		initial := m.job.Initial.Partition(mv.Partition())
+		hasLocalRecords := m.sizes[mv.Partition()] != 0
+		if initial == nil || hasLocalRecords {
 			return false
 		}
-		return m.job.Initial.Topic(mv.Topic).CannotStartCopy(was, m.job.Initial.Broker(id))
+		return m.job.Initial.Topic(mv.Topic).CannotStartCopy(initial, m.job.Initial.Broker(id))
 	})
 	down := state.Without(added, m.session.View.Live(added))
 	switch {
@@ -595,14 +600,14 @@ func (c *copyProgress) noteBacklog(now time.Time, every time.Duration) {
 	previous := c.backlog
 	backlog := c.total() - c.arrived
 	isFirstSample := previous.at.IsZero()
-	hasRecovered := c.fallsBehind() && backlog < c.leastBacklog
+	hasRecovered := c.fallsBehind() && backlog < c.backlogToBeat
 	stopsShrinking := !c.fallsBehind() && backlog >= previous.bytes
 	switch {
 	case isFirstSample, backlog <= 0, hasRecovered:
 		c.behindSince = time.Time{}
 	case stopsShrinking:
 		c.behindSince = previous.at
-		c.leastBacklog = previous.bytes
+		c.backlogToBeat = previous.bytes
 	}
 	c.backlog = sample{now, backlog}
 }

@@ -13,7 +13,10 @@ import (
 // This file reports the end of an outage: the moment at which all repaired partitions accept writes again.
 
 // isReplacedOrUnrelated reports whether m is a move of an earlier run that the plan replaces, or -target excludes.
-func (m *move) isReplacedOrUnrelated() bool { return m.later != nil || m.Unrelated }
+func (m *move) isReplacedOrUnrelated() bool {
+	isReplaced := m.later != nil
+	return isReplaced || m.Unrelated
+}
 
 // findOutage returns the partitions that refuse writes with acks=all, and that accept them after their moves.
 func (k *Reassign) findOutage() (partitions []state.TopicPartition) {

@@ -77,21 +77,22 @@ func (p *pacer) measure() {
 }
 
 func (p *pacer) measureBaseline(rates *throttle.Rates) {
-	isPlanned := func(t *step.Task) bool {
+	willCopy := func(t *step.Task) bool {
 		// During a pause, only repairs copy.
 		canCopy := p.session.Pause == nil || (t.Move != nil && restoresWrites(p.session, p.job, *t.Move))
-		return t.Step != nil && !t.Finished() && canCopy
+		isInPlan := t.Step != nil
+		return isInPlan && !t.Finished() && canCopy
 	}
-	planned := p.brokersOf(
-		p.queue.where(func(m *move) bool { return isPlanned(m.Task) && len(m.receivers) > 0 }),
-		lists.Filter(p.dirMoves, func(m *dirMove) bool { return isPlanned(m.Task) }))
+	brokers := p.brokersOf(
+		p.queue.where(func(m *move) bool { return willCopy(m.Task) && len(m.receivers) > 0 }),
+		lists.Filter(p.dirMoves, func(m *dirMove) bool { return willCopy(m.Task) }))
 	p.triedBaseline = true
-	if len(planned) == 0 {
+	if len(brokers) == 0 {
 		return
 	}
 	maxDelay := p.job.Limits.MaxWriteDelay.Duration()
 	monitor := delay.NewMonitor(p.session.Cluster, p.session.Clock, p.session.IsRealTime(), maxDelay)
-	err := monitor.MeasureBaseline(p.session.ReadCtx, p.session.View.Snapshot, planned)
+	err := monitor.MeasureBaseline(p.session.ReadCtx, p.session.View.Snapshot, brokers)
 	switch {
 	case p.session.StopReason() != nil: // The run is ending, so a warning would be of no use.
 	case errors.Is(err, delay.ErrNoFollowers):
@@ -113,7 +114,10 @@ func (p *pacer) measureBaseline(rates *throttle.Rates) {
 
 // steer measures the write delay of the brokers that copy, and lets rates adapt to it.
 func (p *pacer) steer(rates *throttle.Rates) {
-	usesRates := func(m *move) bool { return p.throttles.listed[m] != nil && !p.throttles.keepsRate(m) }
+	usesRates := func(m *move) bool {
+		isThrottled := p.throttles.listed[m] != nil
+		return isThrottled && !p.throttles.keepsRate(m) // A move can keep the rate that an earlier run gave it.
+	}
 	isRunning := func(m *dirMove) bool { return m.Status == step.Submitted }
 	copying := p.brokersOf(lists.Filter(p.queue.front, usesRates), lists.Filter(p.dirMoves, isRunning))
 	if len(copying) == 0 {
@@ -197,7 +201,8 @@ func (p *pacer) pace() throttle.Pace {
 	for _, m := range p.queue.front {
 		if m.Status == step.Pending {
 			blocker = cmp.Or(blocker, m.Blocker)
-			anyReady = anyReady || (m.Blocker == nil && !m.Blocked())
+			awaitsGate, awaitsTask := m.Blocker != nil, m.Blocked()
+			anyReady = anyReady || (!awaitsGate && !awaitsTask)
 		}
 		if m.Status == step.Submitted && m.fallsBehind() {
 			pace.Behind = append(pace.Behind, m.Partition())
@@ -217,10 +222,10 @@ func (p *pacer) pace() throttle.Pace {
 
 // recordPace writes the pace to the journal once per paceEvery, as long as the run waits for moves.
 func (p *pacer) recordPace(pace throttle.Pace) error {
-	if p.recorded.IsZero() {
+	if p.recorded.IsZero() { // The first call only starts the interval.
 		p.recorded = p.session.View.At
 	}
-	anyLeft := len(p.queue.back) > 0 ||
+	anyLeft := len(p.queue.back) > 0 || // The moves in the back of the queue have not started.
 		slices.ContainsFunc(p.queue.front, (*move).Active) ||
 		slices.ContainsFunc(p.dirMoves, (*dirMove).Active)
 	if p.session.View.At.Sub(p.recorded) < paceEvery || !anyLeft {

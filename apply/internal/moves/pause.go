@@ -59,7 +59,8 @@ func SlowedByPause(s *session.Session, job *step.Job, t *step.Task) *event.Block
 // isHeldBack reports whether a pending task must not start during a pause.
 func isHeldBack(s *session.Session, job *step.Job, t *step.Task) bool {
 	if t.Move == nil {
-		return t.DirMove != nil
+		copiesBetweenLogDirs := t.DirMove != nil
+		return copiesBetweenLogDirs
 	}
 	if t.Step.Kind == plans.Demote && job.Assignment(t.Partition()).Handover {
 		return true // This demotion only chooses the sender of a copy, and the copy is held back.
@@ -76,7 +77,8 @@ func isHeldBack(s *session.Session, job *step.Job, t *step.Task) bool {
 	return balancesLeader(job, t.Partition())
 }
 
-// restoresWrites is plans.RestoresWrites, with the min ISR that is in effect during the moves of a run.
+// restoresWrites reports whether a move repairs a partition that refuses writes. It uses the min ISR that is in effect
+// during the moves of the run.
 func restoresWrites(s *session.Session, job *step.Job, m plans.Move) bool {
 	p := s.View.Partition(m.Key())
 	return p != nil && plans.RestoresWrites(s.View.Snapshot, p, m.After, minISRDuringMoves(job, m.Topic))
@@ -89,7 +91,8 @@ func minISRDuringMoves(job *step.Job, name string) int {
 		return 0
 	}
 	minISR, _ := topic.MinISR()
-	return job.Changes[name].MinISRDuringMoves(cmp.Or(topic.TemporaryMinISR, minISR))
+	inEffectAtStart := cmp.Or(topic.TemporaryMinISR, minISR) // An earlier run may have left it lowered.
+	return job.Changes[name].MinISRDuringMoves(inEffectAtStart)
 }
 
 // balancesLeader reports whether the plan changes a partition's replica order or leader only for balance, and not for a

@@ -34,21 +34,22 @@ type progressReporter struct {
 	queue    *queue
 	dirMoves []*dirMove
 
-	reported     time.Time // This is when report last counted the moves.
+	countedAt    time.Time // This is when report last counted the moves.
 	reportedDone int       // This is the number of finished moves in the last event.
 	rate         float64   // This is the last event's bytes per second, or 0 while nothing moves.
 	samples      []sample  // These are the copied bytes over the last rateWindow.
 	// adopted has the moves that were running at the first report, until their bytes are measured. Bytes that were
 	// copied before this run must not count toward its rate.
-	adopted       []*move
-	wasUnmeasured bool // This is true if the last sample lacks the bytes of such a move.
+	adopted []*move
+	// lastSampleIncomplete is true if the last sample lacks the bytes of an adopted move.
+	lastSampleIncomplete bool
 }
 
 // report emits a progress event, at most once per second and only while moves run or finish. It computes
 // the rate itself, so pace.Rate need not be set.
 func (pr *progressReporter) report(s *session.Session, pace throttle.Pace) {
 	now := s.View.At
-	if pr.queue.len()+len(pr.dirMoves) == 0 || now.Sub(pr.reported) < time.Second {
+	if pr.queue.len()+len(pr.dirMoves) == 0 || now.Sub(pr.countedAt) < time.Second {
 		return
 	}
 	p := event.Progress{Pace: pace}
@@ -62,7 +63,7 @@ func (pr *progressReporter) report(s *session.Session, pace throttle.Pace) {
 		addProgress(&p, m.Status, m.size, m.arrived)
 	}
 	pr.updateAdopted()
-	pr.reported = now
+	pr.countedAt = now
 	pr.rate = 0
 	p.Left = -1 // The time left is unknown until there is a rate.
 	p.Elapsed = s.Elapsed().Seconds()
@@ -81,7 +82,7 @@ func (pr *progressReporter) report(s *session.Session, pace throttle.Pace) {
 
 // updateAdopted fills pr.adopted before the first report, and keeps only the running moves that are not measured yet.
 func (pr *progressReporter) updateAdopted() {
-	if pr.reported.IsZero() {
+	if isFirstReport := pr.countedAt.IsZero(); isFirstReport {
 		pr.adopted = slices.Clone(pr.queue.front)
 	}
 	pr.adopted = slices.DeleteFunc(pr.adopted, func(m *move) bool {
@@ -93,10 +94,10 @@ func (pr *progressReporter) updateAdopted() {
 // addSample adds a sample of the copied bytes. It drops the samples that are older than rateWindow, or that lack the
 // bytes of an adopted move.
 func (pr *progressReporter) addSample(latest sample) {
-	if pr.wasUnmeasured {
+	if pr.lastSampleIncomplete {
 		pr.samples = nil
 	}
-	pr.wasUnmeasured = len(pr.adopted) > 0
+	pr.lastSampleIncomplete = len(pr.adopted) > 0
 	pr.samples = append(pr.samples, latest)
 	// The oldest sample goes only if the others still span rateWindow.
 	for len(pr.samples) > 2 && latest.at.Sub(pr.samples[1].at) >= rateWindow {

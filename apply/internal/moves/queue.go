@@ -61,13 +61,14 @@ func (q *queue) setAside(candidates, chosen []*move) {
 	const (
 		keptFirst       = 3000
 		keptLast        = 1000 // The last candidates are the smallest, which can start out of order.
-		keptPerReceiver = 20
+		keptPerReceiver = 20   // Each receiving broker keeps its first moves, so that it does not stay idle.
 	)
 	isChosen := lists.Set(chosen)
 	queued := map[state.BrokerID]int{}
 	for i, m := range candidates {
 		isInMiddle := i >= keptFirst && i < len(candidates)-keptLast
-		isUntouched := m.Turn == step.Next && !m.Ours && !isChosen[m]
+		wasSent := m.Ours
+		isUntouched := m.Turn == step.Next && !wasSent && !isChosen[m]
 		isFar := isInMiddle && isUntouched
 		for _, id := range m.receivers {
 			queued[id]++
@@ -84,8 +85,8 @@ func (q *queue) setAside(candidates, chosen []*move) {
 	q.front = slices.DeleteFunc(q.front, func(m *move) bool { return m.Turn == step.FarBack })
 }
 
-// bringBack undoes setAside. It is called whenever the loop checks all tasks.
-func (q *queue) bringBack() {
+// bringToFront undoes setAside. It is called whenever the loop checks all tasks.
+func (q *queue) bringToFront() {
 	for _, m := range q.back {
 		if m.Turn == step.FarBack {
 			m.Turn = step.Next

@@ -134,7 +134,8 @@ func (k *Reassign) Tasks(steps []*plans.Step) []*step.Task {
 	planned := map[state.TopicPartition]*move{}
 	k.queue, k.byTask, k.intoFailedDir = newQueue(), map[*step.Task]*move{}, map[*move]bool{}
 	for _, t := range tasks {
-		if k.session.Recorded.Ended[t.Partition()] && k.session.View.Partition(t.Partition()).IsOn(t.Move.After) {
+		endedAsPlanned := k.session.Recorded.Ended[t.Partition()]
+		if endedAsPlanned && k.session.View.Partition(t.Partition()).IsOn(t.Move.After) {
 			t.SetStatus(step.Succeeded)
 		}
 		stages := k.beginFirstStage(t)
@@ -146,7 +147,7 @@ func (k *Reassign) Tasks(steps []*plans.Step) []*step.Task {
 		recorded = k.session.RecordedMove(recorded.Key())
 		later := planned[recorded.Key()]
 		if later != nil && isSameMove(later.Move, &recorded) {
-			continue
+			continue // The planned task already stands for this move.
 		}
 		t := &step.Task{
 			Address: plans.TopicAddress(recorded.Topic),
@@ -221,7 +222,8 @@ func (k *Reassign) hasArrived(t *step.Task, p *state.Partition) bool {
 		return true
 	}
 	changesNothing := slices.Equal(t.Move.Before, t.Move.After)
-	onlyWaits := t.Step == nil || (changesNothing && startedByBallast(k.session, t))
+	isInPlan := t.Step != nil
+	onlyWaits := !isInPlan || (changesNothing && startedByBallast(k.session, t))
 	return onlyWaits && !p.InFlight() && state.SameSet(p.Replicas, t.Move.After)
 }
 
@@ -244,7 +246,8 @@ func (k *Reassign) Read([]*step.Task) error {
 func (k *Reassign) Check(t *step.Task) step.Observation {
 	m := k.byTask[t]
 	if k.queue.isInBack[m] {
-		k.queue.bringBack() // The loop gets to such a move only when it checks all tasks.
+		// This move was set aside. The loop checks it only in a round that checks all tasks, so all moves return.
+		k.queue.bringToFront()
 	}
 	p := k.session.View.Partition(t.Partition())
 	k.followStage(m, p)
@@ -254,7 +257,7 @@ func (k *Reassign) Check(t *step.Task) step.Observation {
 	case k.session.View.MovesUnknown:
 		return step.Unreadable("the moves in progress cannot be read")
 	case k.session.View.Ending[t.Partition()] && t.Status == step.Submitted:
-		return step.Late
+		return step.Late // The move has ended, but the metadata does not show how yet.
 	case k.isRunning(t, p):
 		if t.Status == step.Pending {
 			k.adopted = append(k.adopted, t)
@@ -288,7 +291,8 @@ func (k *Reassign) Check(t *step.Task) step.Observation {
 // after a planned demotion or takeover.
 func (k *Reassign) isAtStartOrInterim(t *step.Task, p *state.Partition) bool {
 	a := k.job.Assignment(t.Partition())
-	return t.Step != nil && (slices.Equal(p.Replicas, a.Before) || a.IsStopover(p.Replicas))
+	isInPlan := t.Step != nil
+	return isInPlan && (slices.Equal(p.Replicas, a.Before) || a.IsStopover(p.Replicas))
 }
 
 // Ended records in the journal how ballast's moves have ended. Since the loop calls it in every round, it
@@ -310,7 +314,8 @@ func (k *Reassign) Ended(tasks []*step.Task) error {
 			continue
 		}
 		// For the journal, a move is lost if it ends without completing a task of this plan.
-		if t.Status == step.Succeeded && t.Step != nil {
+		isInPlan := t.Step != nil
+		if t.Status == step.Succeeded && isInPlan {
 			arrived = append(arrived, k.session.Recorded.Moves[t.Partition()])
 		} else {
 			lost = append(lost, k.session.Recorded.Moves[t.Partition()])
@@ -337,7 +342,7 @@ func (k *Reassign) Gate(t *step.Task) *event.Blocker {
 	m.Turn = step.Next
 	if m.replacement == plans.FinishFirst {
 		m.Turn = step.AwaitsMove
-		// The earlier move has no blocker while it advances. Only the turn then holds m back, which has no timeout.
+		// While the earlier move advances, its Blocker is nil. m then waits for its turn, without a timeout.
 		return m.earlier.Blocker
 	}
 	if blocker := cmp.Or(k.stuckMoveGate(m), k.health.MoveGate(k.submitted(m))); blocker != nil {
@@ -352,10 +357,13 @@ func (k *Reassign) spaceGate(m *move) *event.Blocker {
 	_, fits, blocker := k.space.targets(m)
 	m.SetTurnIf(!fits, step.AwaitsSpace)
 	if blocker != nil && m.Postponed {
-		m.diskTurn = 0 // Stop keeping space for this move, or later copies would wait for it again after each batch.
+		// The run no longer waits for this move, so stop keeping space for it. Otherwise, later copies would wait
+		// for the move again after each batch.
+		m.diskTurn = 0
 	}
 	// A move with a disk turn may need space that a queued move will free, so it waits while any move advances.
-	awaitsOthers := m.diskTurn > 0 && k.window.isAdvancing()
+	hasDiskTurn := m.diskTurn > 0
+	awaitsOthers := hasDiskTurn && k.window.isAdvancing()
 	if blocker == nil || awaitsOthers || k.window.willChangeSpace(blocker.Broker) {
 		return nil
 	}
@@ -482,13 +490,13 @@ func (k *Reassign) cancelUnableToFinish() (bool, error) {
 	var candidates []*move
 	reasons := map[*move]string{}
 	for _, m := range lists.Filter(k.queue.front, func(m *move) bool { return startedByBallast(k.session, m.Task) }) {
-		dir := k.space.failedTarget(m)
+		failedDir := k.space.failedTarget(m)
 		switch {
 		case m.hasCopyThatStays():
 			continue // The takeover decides whether to cancel this move.
-		case dir != nil && !k.intoFailedDir[m]:
+		case failedDir != nil && !k.intoFailedDir[m]:
 			k.intoFailedDir[m] = true
-			reasons[m] = fmt.Sprintf("%s has failed", dir)
+			reasons[m] = fmt.Sprintf("%s has failed", failedDir)
 			k.session.Warn("The %s cannot finish: %s", m.Task, reasons[m])
 		case m.stalled() && !m.Postponed && k.job.Limits.OnFailedGate == config.CancelOnFailedGate:
 			reasons[m] = m.Blocker.Why

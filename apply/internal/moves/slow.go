@@ -81,30 +81,32 @@ type slower struct {
 // slowCopies adds the throttles of ballast's copies between brokers to wanted. It skips the partitions in
 // alreadyWanted. A copy that cannot be slowed keeps the throttles that it had at the start of the command.
 func (w *slower) slowCopies(wanted temporary.Wanted, alreadyWanted map[state.TopicPartition]bool) (result Slowdown) {
-	var slowed []state.TopicPartition
-	var repairing []state.BrokerID
+	var candidates []state.TopicPartition
+	var repairReceivers []state.BrokerID
 	for _, m := range w.session.Recorded.SortedMoves() {
 		tp := m.Key()
 		if alreadyWanted[tp] {
 			continue
 		}
 		switch {
-		case mayStart(w.session.View.Partition(tp), m):
+		case mayStillStart(w.session.View.Partition(tp), m):
 			w.keep(wanted, tp)
 		case len(ownReceivers(w.session, tp)) == 0:
 			continue // It has nothing left to copy.
 		case isSlowed(w.session, w.job, tp):
-			slowed = append(slowed, tp)
+			candidates = append(candidates, tp)
 		default: // Only repairs are exempt from a pause.
 			w.keep(wanted, tp)
-			repairing = state.Union(repairing, ownReceivers(w.session, tp)...)
+			repairReceivers = state.Union(repairReceivers, ownReceivers(w.session, tp)...)
 			result.Repairs = append(result.Repairs, tp)
 		}
 	}
-	isShared := func(id state.BrokerID) bool { return slices.Contains(repairing, id) || w.foreignFollowers()[id] }
-	for _, tp := range slowed {
+	mustKeepRate := func(id state.BrokerID) bool {
+		return slices.Contains(repairReceivers, id) || w.foreignFollowers()[id]
+	}
+	for _, tp := range candidates {
 		receivers := ownReceivers(w.session, tp)
-		if slices.ContainsFunc(receivers, isShared) {
+		if slices.ContainsFunc(receivers, mustKeepRate) {
 			w.keep(wanted, tp)
 			result.Shared = append(result.Shared, tp)
 			continue
@@ -118,15 +120,15 @@ func (w *slower) slowCopies(wanted temporary.Wanted, alreadyWanted map[state.Top
 	return result
 }
 
-// mayStart reports whether a move of the journal is neither in progress nor done. Its request may not have arrived yet,
-// or the metadata may be stale. p can be nil.
-func mayStart(p *state.Partition, m plans.Move) bool {
+// mayStillStart reports whether a move of the journal is neither in progress nor done. Its request may not have
+// arrived yet, or the metadata may be stale. p can be nil.
+func mayStillStart(p *state.Partition, m plans.Move) bool {
 	return p == nil || (!p.InFlight() && !state.SameSet(p.Replicas, m.After))
 }
 
 // lower asks for slowedRate on a broker, unless a repair needs another rate there. It never raises a rate.
 func (w *slower) lower(wanted temporary.Wanted, key temporary.Key) {
-	if wanted[key].Value != "" {
+	if hasWantedRate := wanted[key].Value != ""; hasWantedRate {
 		return
 	}
 	rate := int64(slowedRate)
@@ -217,7 +219,7 @@ func listEntries(list string) []string { return lists.Map(strings.Split(list, ",
 func (t *throttles) slowForPause(wanted temporary.Wanted) {
 	if t.session.View.MovesUnknown {
 		for key := range t.session.Recorded.Settings {
-			wanted[key] = temporary.Want{} // Nothing changes until it is known which copies are running.
+			wanted[key] = temporary.Want{} // An empty Want keeps the setting as it is, until the moves are known.
 		}
 		return
 	}
@@ -226,6 +228,7 @@ func (t *throttles) slowForPause(wanted temporary.Wanted) {
 		alreadyWanted[m.Partition()] = true
 	}
 	t.slower.slowCopies(wanted, alreadyWanted)
+	// Repairs wait until brokers show the values in t.asked. Those must include the entries that the pause has added.
 	for key := range t.asked {
 		t.asked[key] = wanted[key].Value
 	}

@@ -85,10 +85,12 @@ func (g *spaceGuard) findCopiesInFlight() map[disks.Replica]*move {
 	return inFlight
 }
 
-// waitingCopies returns the copies that have a disk turn, and that this run still expects to start.
+// waitingCopies returns the copies that have a disk turn, and that this run still expects to start. A disk turn is a
+// place in the planned order in which copies get disk space.
 func (g *spaceGuard) waitingCopies() (waiting []disks.Copy) {
 	for m := range g.meter.queue.all() {
-		if m.diskTurn > 0 && m.Status == step.Pending && m.Active() {
+		hasDiskTurn := m.diskTurn > 0
+		if hasDiskTurn && m.Status == step.Pending && m.Active() {
 			for _, id := range m.newReceivers() {
 				waiting = append(waiting, g.copyOf(m, id))
 			}
@@ -116,7 +118,8 @@ func (g *spaceGuard) destination(r disks.Replica) *disks.LogDir {
 	if dirs := g.disks.Dirs[r.Broker]; len(dirs) == 1 {
 		return dirs[0]
 	}
-	return cmp.Or(g.disks.Logs[r].Future, g.disks.Logs[r].Dir, g.chosen[r])
+	movingTo, current := g.disks.Logs[r].Future, g.disks.Logs[r].Dir
+	return cmp.Or(movingTo, current, g.chosen[r])
 }
 
 // sizeOf returns the last known size of a partition in bytes, or 0 if it is unknown.
@@ -135,14 +138,14 @@ func (g *spaceGuard) targets(m *move) (targets []*disks.LogDir, fits bool, block
 		return nil, true, nil // Kafka chooses the log dirs.
 	}
 	fits = true
-	size, sized := g.meter.sizes[m.Partition()]
+	size, isSizeKnown := g.meter.sizes[m.Partition()]
 	for _, id := range m.newReceivers() {
 		dir, fitsInTurn := g.disks.Choose(g.copyOf(m, id))
 		switch {
 		case len(g.disks.Dirs[id]) == 0, g.meter.isUnresponsive(id):
 			return nil, false, event.ClusterBlocker("unknown", id, "Check that it answers.",
 				"broker %d does not report its free space", id)
-		case !sized:
+		case !isSizeKnown:
 			leader := g.session.View.Leader(m.Partition())
 			return nil, false, event.PartitionBlocker("unknown", m.Partition(), leader, "Check that it answers.",
 				"its leader does not report its size")
@@ -223,6 +226,7 @@ func (g *spaceGuard) findUnsafe(rate int64) (map[*move]string, error) {
 		if why == "" || g.disks.Claims[r].Dir.Offline {
 			continue
 		}
+		// If a move replaces a running move, it inherits the copies in progress. A cancel does not stop those.
 		if slices.Contains(g.session.View.Inherited[r.TopicPartition], r.Broker) {
 			g.warnOfInherited(r, why)
 			continue
@@ -325,7 +329,8 @@ func (g *spaceGuard) redirect(copies []disks.Replica) error {
 	var choices []state.AlterLogDir
 	for _, r := range copies {
 		c := g.disks.Claims[r]
-		if g.chosen[r] == nil && (c.Dir.Closed || g.disks.WhyUnsafe(c.Dir) != "") {
+		isOfEarlierRun := g.chosen[r] == nil
+		if isOfEarlierRun && (c.Dir.Closed || g.disks.WhyUnsafe(c.Dir) != "") {
 			g.chosen[r], _ = g.disks.Choose(g.copyOf(g.inFlight[r], r.Broker))
 		}
 		chosen := cmp.Or(g.chosen[r], c.Dir)

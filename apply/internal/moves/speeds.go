@@ -87,7 +87,7 @@ func (s speedByBroker) add(copied map[int32]int64, took time.Duration) {
 }
 
 // rates returns the bytes per second of each broker, or nil if none has copied. A broker without a measurement is
-// assumed to be as fast as the fastest one. All rates are 0 until one broker is measured.
+// assumed to be as fast as the fastest one. All rates are 0 until one broker has copied for schedule.MeasuredAfter.
 func (s speedByBroker) rates(brokers int) []int64 {
 	if len(s) == 0 {
 		return nil

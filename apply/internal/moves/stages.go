@@ -43,9 +43,9 @@ func (k *Reassign) beginFirstStage(t *step.Task) stages {
 		return stages{}
 	}
 	whole := t.Move
-	isAtStart := state.SameSet(p.Target(), whole.Before) || state.SameSet(p.Target(), first)
+	isBeforeSecondStage := state.SameSet(p.Target(), whole.Before) || state.SameSet(p.Target(), first)
 	wasWholeSubmitted := state.SameSet(k.session.RecordedMove(t.Partition()).After, whole.After)
-	if !isAtStart || wasWholeSubmitted {
+	if !isBeforeSecondStage || wasWholeSubmitted {
 		return stages{}
 	}
 	t.Move = &plans.Move{Topic: whole.Topic, Partition: whole.Partition, Before: whole.Before, After: first}
@@ -62,10 +62,11 @@ func (k *Reassign) followStage(m *move, p *state.Partition) {
 	isRunning := k.isRunning(m.Task, p)
 	hasEnded := !p.InFlight() && state.SameSet(p.Replicas, first.After)
 	added := state.Without(first.After, first.Before)
-	isInSync := state.CountWithout(added, p.ISR) == 0
-	hasDoneItsWork := hasEnded || (isRunning && isInSync)
+	addedAreInSync := state.CountWithout(added, p.ISR) == 0
+	hasDoneItsWork := hasEnded || (isRunning && addedAreInSync)
 	if hasDoneItsWork {
-		// From now on, the first stage is treated like the move of an earlier run.
+		// From now on, the first stage is treated like the move of an earlier run. That lets the second stage
+		// replace its reassignment, which may still be running.
 		earlier := *m
 		earlier.Task = &step.Task{Topic: m.Topic, Move: &first, Status: step.Submitted}
 		m.earlier = &earlier
@@ -106,7 +107,7 @@ func (k *Reassign) noteRefusedStages(tasks []*step.Task, errs []error) {
 	}
 }
 
-// addOtherStage adds to a report the bytes of the stage that a move is not in.
+// addOtherStage adds the bytes of the past or coming stage to a report, so that it covers the whole move.
 func (m *move) addOtherStage(p *event.Progress) {
 	otherCopies := max(m.plannedCopies-m.copies, 0) // It is 0 for a move without stages.
 	bytes := m.bytesPerCopy() * int64(otherCopies)

@@ -21,8 +21,8 @@ type stuckMoves struct {
 	blocker *event.Blocker
 }
 
-// stuckMoveGate closes if a repair waits for a stuck move. All such repairs share one blocker, which suggests one
-// command for all of them. It does not suggest a cancel, which would drop the new replicas that writes depend on.
+// stuckMoveGate returns a blocker if a repair waits for a stuck move. All such repairs share one blocker, which
+// suggests one command for all of them. A cancel is not suggested: it would drop new replicas that writes depend on.
 func (k *Reassign) stuckMoveGate(m *move) *event.Blocker {
 	if k.stuck.view != k.session.View {
 		k.stuck = k.findStuckMoves()
@@ -64,7 +64,8 @@ func (k *Reassign) awaitsStuckMove(m *move) bool {
 	}
 	isLost := func(id state.BrokerID) bool { return k.health.IsLost(p, id) }
 	hasAllCopies := state.CountWithout(p.Adding, p.ISR) == 0
+	// Only a list that both drops and adds replicas can replace a running move. See plans.RunningMove.ReplacementBy.
 	dropsLostReplica := slices.ContainsFunc(state.Without(p.Target(), m.Move.After), isLost)
-	addsReplica := state.CountWithout(m.Move.After, p.Replicas) > 0 // See plans.RunningMove.ReplacementBy.
+	addsReplica := state.CountWithout(m.Move.After, p.Replicas) > 0
 	return hasAllCopies && dropsLostReplica && addsReplica
 }

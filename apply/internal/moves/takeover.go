@@ -26,6 +26,8 @@ const (
 	cancelAgainAfter = time.Minute
 	// nothingToReplace is the replacement of a move whose partition has no earlier move running.
 	nothingToReplace plans.Replacement = 0
+	// noFailureMessage is for the task of a replaced move. That task did not succeed, but nothing went wrong.
+	noFailureMessage = ""
 )
 
 // isSameMove reports whether a planned move and a move in the journal lead to the same brokers. There is one exception:
@@ -61,7 +63,8 @@ func (k *Reassign) replacementOf(m *move, p *state.Partition) plans.Replacement 
 	}
 	tp := m.Partition()
 	planExpectsTarget := state.SameSet(p.Target(), m.Move.Before)
-	if k.session.View.Ending[tp] || !planExpectsTarget {
+	hasJustEnded := k.session.View.Ending[tp] // The metadata does not show the result yet.
+	if hasJustEnded || !planExpectsTarget {
 		return plans.FinishFirst
 	}
 	online := k.session.View.Online(p, p.Replicas)
@@ -73,6 +76,7 @@ func (k *Reassign) replacementOf(m *move, p *state.Partition) plans.Replacement 
 	if replacement != plans.CancelFirst {
 		return replacement
 	}
+	// An assignment has an Origin only if the plan shows a cancel. It lists the replicas that the cancel leaves.
 	if planShowsCancel := state.SameSet(k.originOf(tp), k.job.Assignment(tp).Origin); planShowsCancel {
 		return plans.CancelFirst
 	}
@@ -97,7 +101,7 @@ func (k *Reassign) completeRetarget(m *move, p *state.Partition) {
 		return
 	}
 	m.replacement = nothingToReplace
-	m.earlier.Fail("")
+	m.earlier.Fail(noFailureMessage)
 	m.counted = maps.Clone(m.earlier.onDisk) // The inherited bytes must not count as copied a second time.
 	k.meter.updateCopies(m, p)
 }
@@ -181,13 +185,13 @@ func (k *Reassign) cancelEarlier(moves []*move) error {
 	}
 	cancelled, refused, err := Cancel(k.session, safe)
 	for _, tp := range lists.Map(cancelled, plans.Move.Key) {
-		byPartition[tp].earlier.Fail("")
-		byPartition[tp].Ours = true
+		byPartition[tp].earlier.Fail(noFailureMessage)
+		byPartition[tp].Ours = true // The cancel counts as the first request of the planned move.
 	}
-	for _, l := range slices.Concat(unsafe, refused) {
-		tp := state.TopicPartition{Topic: l.Topic, Partition: l.Partitions[0]}
+	for _, failure := range slices.Concat(unsafe, refused) {
+		tp := state.TopicPartition{Topic: failure.Topic, Partition: failure.Partitions[0]}
 		blocker := event.PartitionBlocker(takeoverGate, tp, event.NoBroker, "Correct that, and apply again.",
-			"its earlier move cannot be cancelled: %s", l.Why)
+			"its earlier move cannot be cancelled: %s", failure.Why)
 		blocker.Until = k.session.View.At.Add(cancelAgainAfter)
 		byPartition[tp].cancelRefused = blocker.LastingIf(true)
 	}
@@ -225,7 +229,8 @@ func (m *move) hasCopyThatStays() bool {
 func (m *move) givesWay() bool {
 	later := m.later
 	if later == nil {
-		return m.Unrelated
+		isOutsideTarget := m.Unrelated
+		return isOutsideTarget
 	}
 	isAboutToStart := later.Status == step.Pending && !later.Blocked() && !later.Postponed
 	return isAboutToStart && later.replacesEarlier()

@@ -56,16 +56,19 @@ func newThrottles(
 	t := &throttles{session: s, job: job, settings: temp, rateFactors: factors, queue: q}
 	t.slower = &slower{session: s, job: job, settings: temp}
 	t.earlier, t.afterCut = earlierRates(s, job), map[temporary.Key]int64{}
-	t.unthrottled = lists.Set(q.where(func(m *move) bool { return m.Step == nil && !t.wasThrottled(m) }))
+	t.unthrottled = lists.Set(q.where(func(m *move) bool {
+		isOfEarlierRun := m.Step == nil
+		return isOfEarlierRun && !t.wasThrottled(m)
+	}))
 	if job.Limits.BytesPerSecond == 0 {
 		return t
 	}
-	earlier := maps.Clone(t.earlier)
-	maps.DeleteFunc(earlier, func(key temporary.Key, _ int64) bool {
+	inherited := maps.Clone(t.earlier)
+	maps.DeleteFunc(inherited, func(key temporary.Key, _ int64) bool {
 		return job.ThrottleGiven || isLeftByPause(s, job, key)
 	})
 	t.rates = throttle.NewRates(job.Limits.BytesPerSecond, t.bothSides())
-	t.rates.Inherit(earlier) // These rates apply until this run starts a move of its own.
+	t.rates.Inherit(inherited) // These rates apply until this run starts a move of its own.
 	return t
 }
 
@@ -109,7 +112,7 @@ func (t *throttles) applies(m *move) bool {
 	case t.session.Pause != nil && !restoresWrites(t.session, t.job, *m.Move):
 		return false // slowForPause throttles it.
 	case t.session.View.MovesUnknown && startedByBallast(t.session, m.Task):
-		return true
+		return true // The reassignments could not be read, so the move may still be running.
 	case p.IsMovingTo(m.Move.After):
 		return startedByBallast(t.session, m.Task)
 	case m.Status == step.Pending:
@@ -161,7 +164,8 @@ func (t *throttles) prepare(chosen []*move) {
 	next := lists.Set(chosen)
 	for m := range t.next {
 		isAtThrottleGate := m.Blocker != nil && m.Blocker.Gate == settings.ThrottleGate
-		if isAtThrottleGate || m.Blocker.IsLag() {
+		brokersAreBehind := m.Blocker.IsLag()
+		if isAtThrottleGate || brokersAreBehind {
 			next[m] = true
 		}
 	}
@@ -237,7 +241,7 @@ func (t *throttles) isConfirmed(m *move) bool {
 	return true
 }
 
-// gate closes if the brokers take unusually long to confirm the throttle of a move.
+// gate returns a blocker if the brokers take unusually long to confirm the throttle of a move.
 func (t *throttles) gate(m *move) *event.Blocker {
 	for key, brokers := range t.settingsOf(m) {
 		blocker := t.settings.Gate(settings.ThrottleGate, key, brokers...)
@@ -257,18 +261,18 @@ func (t *throttles) temporary(wanted temporary.Wanted) {
 	values := t.choose()
 	uses := rateUses{}
 	for _, m := range t.queue.front {
-		isAwaited := m.Status == step.Pending
+		waitsToStart := m.Status == step.Pending
 		for key, brokers := range t.settingsOf(m) {
 			if _, isRate := key.Broker(); isRate {
 				uses.add(key, t.keepsRate(m))
-				keepsValue := isAwaited && t.mustStandStill(m, key, brokers)
+				keepsValue := waitsToStart && t.mustHoldRate(m, key, brokers)
 				if keepsValue && !isCut(t.asked[key], values[key]) {
 					values[key] = t.asked[key]
 				}
 			}
 			wanted[key] = temporary.Want{
 				Brokers: state.Union(wanted[key].Brokers, brokers...),
-				Awaited: wanted[key].Awaited || isAwaited,
+				Awaited: wanted[key].Awaited || waitsToStart,
 			}
 		}
 	}
@@ -308,13 +312,14 @@ func (t *throttles) isCopyingUnlisted(m *move) bool {
 	return m.Status != step.Pending && t.listed[m] == nil && t.copyOf(m) != nil
 }
 
-// mustStandStill reports whether a rate must keep its last requested value, so that a pending move can start.
-func (t *throttles) mustStandStill(m *move, key temporary.Key, brokers []state.BrokerID) bool {
+// mustHoldRate reports whether a rate must keep its last requested value, so that a pending move can start.
+func (t *throttles) mustHoldRate(m *move, key temporary.Key, brokers []state.BrokerID) bool {
 	if t.isUnconfirmed(key, t.asked[key], brokers...) {
 		return true
 	}
-	// While brokers are behind, a move starts only if all of its rates stand still at the same time.
-	return m.Blocker.IsLag() && t.asked[key] != ""
+	// While brokers are behind, a move starts only if all of its rates stay unchanged at the same time.
+	brokersAreBehind := m.Blocker.IsLag()
+	return brokersAreBehind && t.asked[key] != ""
 }
 
 // isUnconfirmed reports whether a rate was requested, but the brokers have not confirmed it yet. Callers

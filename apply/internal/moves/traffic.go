@@ -45,7 +45,8 @@ func (w *writeMeter) startsOver(copying bool) bool {
 // throttle. During the copy, the higher one counts. Offsets can stand still for a while when a follower
 // fails, but the records that are written in that time still have to be copied.
 func (w *writeMeter) addReading(log state.LogReading, copying bool) {
-	if rate := state.WriteRate(w.log, log); rate.Known && !w.since.IsZero() {
+	isFirstReading := w.since.IsZero()
+	if rate := state.WriteRate(w.log, log); rate.Known && !isFirstReading {
 		w.writeRate = rate.BytesPerSecond
 		switch {
 		case w.duringCopy:

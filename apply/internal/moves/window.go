@@ -23,20 +23,20 @@ type window struct {
 	meter *meter
 	rates *throttle.Rates // It is nil if the run has no throttle.
 
-	// The method refresh computes the remaining fields once per round. countedIn is the view that it last
+	// The method refresh computes the remaining fields once per round. refreshedFor is the view that it last
 	// used.
-	countedIn *session.View
-	schedule  *schedule.Window
+	refreshedFor *session.View
+	schedule     *schedule.Window
 	// changing marks the brokers, by index, whose free space the moves in progress will change.
 	changing map[int32]bool
 }
 
 // refresh builds the schedule from the moves in progress, unless it has done so for the current view.
 func (w *window) refresh() {
-	if w.countedIn == w.session.View {
+	if w.refreshedFor == w.session.View {
 		return
 	}
-	w.countedIn = w.session.View
+	w.refreshedFor = w.session.View
 	w.changing = map[int32]bool{}
 	w.schedule = schedule.NewWindow(plans.LimitsOf(w.job.Limits), len(w.meter.brokers))
 	w.schedule.PollSeconds = w.session.Poll.Interval.Seconds()
@@ -62,12 +62,14 @@ func (w *window) refresh() {
 
 // countsTowardLimits reports whether a move takes up one of the places for concurrent moves.
 func (w *window) countsTowardLimits(m *move) bool {
+	// A move of an earlier run gives way if it is being replaced, or is outside -target.
 	if !m.inFlight(w.session.View) || m.givesWay() {
 		return false
 	}
 	barelyCopies := m.stalled() || isSlowed(w.session, w.job, m.Partition())
 	// Once the controller has ended a repair, the next one need not wait until the brokers show that.
-	isEndedRepair := m.Late && m.IsUrgent()
+	awaitsStaleBrokers := m.Late
+	isEndedRepair := awaitsStaleBrokers && m.IsUrgent()
 	return !barelyCopies && !isEndedRepair
 }
 
@@ -92,7 +94,7 @@ func (w *window) choose(candidates []*move) []*move {
 	w.refresh()
 	s := w.schedule
 	s.LeaderChanges = w.leaderChanges.Left(w.session.View.At)
-	s.Seconds = w.session.TimeLeft().Seconds()
+	s.Seconds = w.session.TimeLeft().Seconds() // It is 0 only without -max-duration, not after the deadline.
 	hasDeadline := s.Seconds > 0
 	if hasDeadline {
 		// Among equally urgent moves, those that may miss the deadline come last.
@@ -110,7 +112,7 @@ func (w *window) choose(candidates []*move) []*move {
 		m.SetTurnIf(outOfTime, step.TooLong)
 		m.NeverFits = outOfTime && !s.EndsWithin(&m.remaining, w.session.MaxDuration.Seconds())
 		if outOfTime {
-			m.diskTurn = 0 // For the rest of the run, shorter copies can take its space.
+			m.diskTurn = 0 // Stop keeping disk space for this move, so that shorter copies can use the space.
 		}
 	}
 	slices.Sort(chosen)

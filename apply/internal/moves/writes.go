@@ -18,8 +18,8 @@ import (
 
 // writeGuard keeps a move from stopping the producers of its partition. Kafka caps the min ISR at the
 // number of replicas, and a move raises that number before the new replicas are in sync. If that would
-// stop writes, the guard lowers the topic's min ISR during the copies, which is called a hold. See
-// plans.TemporaryMinISR.
+// stop writes, the guard lowers the topic's min ISR during the copies. The lowered value is called a hold.
+// See plans.TemporaryMinISR.
 //
 // Right before a move starts, the guard also asks the leader for the min ISR that it really uses.
 type writeGuard struct {
@@ -49,12 +49,13 @@ func (g *writeGuard) needsMinISRHold(m *move) bool {
 	if hold == nil {
 		return false
 	}
-	if g.stopsWrites(m, hold.Before) {
+	usualMinISR := hold.Before
+	if g.stopsWrites(m, usualMinISR) {
 		return true
 	}
 	// A partition that already refuses writes also gains from a hold: writes then resume as soon as its old replicas
 	// come back. But its move is a repair, so it starts without the hold if the hold is blocked.
-	return raisesEffectiveMinISR(m, hold.Before) && g.holdGate(m) == nil
+	return raisesEffectiveMinISR(m, usualMinISR) && g.holdGate(m) == nil
 }
 
 // raisesEffectiveMinISR reports whether writes need more replicas in sync as soon as a move starts. For example, with a
@@ -63,7 +64,7 @@ func raisesEffectiveMinISR(m *move, minISR int) bool {
 	return len(m.receivers) > 0 && len(m.sources) < minISR
 }
 
-// holdGate closes if the hold of a move's topic cannot be put in place on the move's sources.
+// holdGate returns a blocker if the hold of a move's topic cannot be put in place on the brokers of the old replicas.
 func (g *writeGuard) holdGate(m *move) *event.Blocker {
 	return g.settings.Gate("min_isr_hold", temporary.MinISRKey(m.Topic), m.sources...)
 }
@@ -77,7 +78,8 @@ func (g *writeGuard) stopsWrites(m *move, minISR int) bool {
 	}
 	removed := state.Without(p.Replicas, m.Move.After)
 	during := &state.Partition{Replicas: slices.Concat(m.sources, m.receivers), ISR: p.ISR}
-	after := &state.Partition{Replicas: m.Move.After, ISR: state.Union(state.Without(p.ISR, removed), m.receivers...)}
+	isrAfter := state.Union(state.Without(p.ISR, removed), m.receivers...)
+	after := &state.Partition{Replicas: m.Move.After, ISR: isrAfter}
 	return !g.session.View.Writable(during, minISR) || !g.session.View.Writable(after, minISR)
 }
 
@@ -125,8 +127,9 @@ func (g *writeGuard) askLeaders(moves []*move) error {
 	for _, m := range moves {
 		minISR := shown[temporary.MinISRKey(m.Topic)]
 		hasLeaderAnswered := slices.Contains(minISR.Brokers, g.session.View.Leader(m.Partition()))
+		isKnown := minISR.Number() != 0
 		switch {
-		case minISR.Number() == 0, !hasLeaderAnswered:
+		case !isKnown, !hasLeaderAnswered:
 			g.unsafe[m] = health.MinISRUnknown(m.Topic)
 		case g.stopsWrites(m, minISR.Number()):
 			const advice = "Plan again: the cluster has changed."
@@ -147,7 +150,8 @@ func (g *writeGuard) heldValue(topic string) string {
 // topic is in progress, it keeps any existing hold, including one from an earlier run.
 func (g *writeGuard) temporary(wanted temporary.Wanted, q *queue) {
 	moves := q.all()
-	if len(g.job.MinISRHolds) == 0 { // Then only moves in flight matter, and those are all in the front.
+	if len(g.job.MinISRHolds) == 0 {
+		// With no hold to request, only the moves in flight matter. q.front has all of them, and is faster to scan.
 		moves = slices.Values(q.front)
 	}
 	for m := range moves {

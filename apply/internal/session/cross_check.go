@@ -40,8 +40,8 @@ func ConfirmedByOthers[T any](s *Session, items []T, topicOf func(T) string) []T
 }
 
 // contradictsISRs reports whether a broker's answer about a topic contradicts the view. It does so if a
-// partition has an ISR that is neither full nor the same as in the view. Even a larger ISR contradicts the
-// view: the gates may have let a task pass only because the partition seemed to refuse writes already.
+// partition has an ISR that is neither full nor the same as in the view. That includes an ISR that has grown but is not
+// full: the gates may have let a task pass only because the partition seemed to refuse writes already.
 //
 // A different topic id or number of partitions is also a contradiction, because the gates have not checked
 // partitions that the view lacks.

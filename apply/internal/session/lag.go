@@ -83,7 +83,7 @@ func (s *Session) noteSubmittedMoves(w journal.Write, errs []error) {
 // noteEarlierMoves notes the moves that earlier runs have left in the journal.
 func (s *Session) noteEarlierMoves() {
 	for _, m := range s.Recorded.Moves {
-		if state.CountWithout(m.Before, m.After) > 0 {
+		if removesReplicas := state.CountWithout(m.Before, m.After) > 0; removesReplicas {
 			s.noteMove(m, state.LagTimeout)
 		} else {
 			// This move only adds replicas, such as [1 2] -> [1 2 3]. If 3 is out of sync, the metadata may be stale.
@@ -117,7 +117,7 @@ func (s *Session) markEndingMoves(previous *View) {
 		if p == nil || p.InFlight() {
 			continue
 		}
-		if looksRunning := len(m.added) > 0 && m.isShownBy(p); !looksRunning {
+		if looksRunning := len(m.added) > 0 && m.hasOldAndNewReplicasIn(p); !looksRunning {
 			continue
 		}
 		if len(m.removed) == 0 && state.CountWithout(m.added, p.ISR) == 0 {
@@ -145,7 +145,8 @@ func (s *Session) markEndingMoves(previous *View) {
 func (s *Session) MayUndoMove(tp state.TopicPartition, replicas []state.BrokerID) bool {
 	p := s.View.Partition(tp)
 	if p == nil || p.InFlight() {
-		// The controller lists the moves in progress, and is never behind. Only those in Ending come from a broker.
+		// The controller is never behind, so a move that it lists is no reason to wait. A move in Ending is one:
+		// it has already ended, and only a broker that is behind still shows it.
 		return s.View.Ending[tp]
 	}
 	placed := s.Recorded.Placements[tp] // This is where ballast has last put the partition.
@@ -154,12 +155,13 @@ func (s *Session) MayUndoMove(tp state.TopicPartition, replicas []state.BrokerID
 	if placed.Unanswered && s.View.At.Sub(placed.At) >= MetadataGracePeriod {
 		return false
 	}
-	isShown := state.SameSet(p.Replicas, placed.Replicas)
-	viewMayBeStale := placed.IsRecent(s.View.At) && !isShown
-	return viewMayBeStale && !state.SameSet(replicas, placed.Replicas)
+	viewShowsPlacement := state.SameSet(p.Replicas, placed.Replicas)
+	viewMayBeStale := placed.IsRecent(s.View.At) && !viewShowsPlacement
+	requestChangesPlacement := !state.SameSet(replicas, placed.Replicas)
+	return viewMayBeStale && requestChangesPlacement
 }
 
-// isShownBy reports whether a partition has both the old and the new replicas of the move.
-func (m recentMove) isShownBy(p *state.Partition) bool {
+// hasOldAndNewReplicasIn reports whether a partition has both the old and the new replicas of the move.
+func (m recentMove) hasOldAndNewReplicasIn(p *state.Partition) bool {
 	return state.SameSet(p.Replicas, slices.Concat(m.after, m.removed))
 }

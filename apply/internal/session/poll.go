@@ -19,13 +19,14 @@ type Poller struct {
 	// budgetUsedUntil is the time up to which past rounds have used the budget of one round per Interval.
 	budgetUsedUntil time.Time
 
-	// The remaining fields are set only in a rehearsal, which skips rounds to run quickly. For foresee,
-	// see apply.Options.Foresee.
+	// The remaining fields are set only in a rehearsal, which skips rounds to run quickly.
+
+	// foresee returns the time until the simulated cluster changes next. See apply.Options.Foresee.
 	foresee func() time.Duration
-	// skip is how far the rehearsal can jump ahead even right after a change.
-	skip time.Duration
-	// idleWait is the longest jump. It is short enough for a stalled copy to be noticed in time.
-	idleWait time.Duration
+	// firstJump is how far the rehearsal can jump ahead even right after a change.
+	firstJump time.Duration
+	// longestJump is short enough for a stalled copy to be noticed in time.
+	longestJump time.Duration
 	// confirmsSettings means that the current round was added only to confirm the previous round's settings.
 	confirmsSettings bool
 }
@@ -42,9 +43,9 @@ const (
 	burstRounds = 6
 	// partitionsPerRehearsal limits the total number of partitions that all rounds of a rehearsal read.
 	partitionsPerRehearsal = 2_000_000
-	// skipsPerRehearsal is the number of skips into which the plan's estimated duration is divided. Each
-	// skip is then too short to change the result of the rehearsal.
-	skipsPerRehearsal = 500
+	// jumpsPerRehearsal is the number of jumps into which the plan's estimated duration is divided. Each
+	// jump is then too short to change the result of the rehearsal.
+	jumpsPerRehearsal = 500
 )
 
 // NewPoller returns the poller for a plan, on a cluster of the view's size. The function foresee is nil
@@ -56,8 +57,8 @@ func NewPoller(v *View, p *plans.Plan, foresee func() time.Duration) *Poller {
 	}
 	poll := &Poller{Interval: time.Duration(partitions) * time.Second / partitionsPerSecond, foresee: foresee}
 	if foresee != nil {
-		poll.skip = config.Seconds(p.Estimate.Seconds).Duration() / skipsPerRehearsal
-		poll.idleWait = p.Apply.StallTimeout.Duration() / 4
+		poll.firstJump = config.Seconds(p.Estimate.Seconds).Duration() / jumpsPerRehearsal
+		poll.longestJump = p.Apply.StallTimeout.Duration() / 4
 		// If one round reads 1 % of partitionsPerRehearsal, then it must cover 1 % of the estimated duration.
 		sharePerRound := float64(partitions) / partitionsPerRehearsal
 		timePerRound := config.Seconds(sharePerRound * float64(p.Estimate.Seconds)).Duration()
@@ -66,16 +67,18 @@ func NewPoller(v *View, p *plans.Plan, foresee func() time.Duration) *Poller {
 	return poll
 }
 
+func (p *Poller) isRehearsal() bool { return p.foresee != nil }
+
 // Next returns how long to wait before the next round. The argument changed is when something last
 // happened in the run. The longer ago that is, the longer the wait.
 func (p *Poller) Next(now, changed time.Time) time.Duration {
 	quiet := now.Sub(changed)
 	// The wait has an upper limit. The limit is higher if reads are slow, or if a rehearsal is idle.
 	forSlowReads := 5 * p.Cost
-	forIdleRehearsal := min(quiet/50, p.idleWait)
+	forIdleRehearsal := min(quiet/50, p.longestJump)
 	longest := max(LongestWait, forSlowReads, forIdleRehearsal)
 	wait := min(ShortestWait+quiet/2, longest)
-	if p.foresee != nil && quiet > 0 {
+	if p.isRehearsal() && quiet > 0 {
 		wait = max(wait, p.jump(quiet))
 	}
 
@@ -94,15 +97,15 @@ func (p *Poller) jump(quiet time.Duration) time.Duration {
 	}
 	// A real run notices a change half a wait late on average, so the rehearsal adds the same delay.
 	untilNoticed := untilChange + LongestWait/2
-	allowed := max(p.skip, quiet)
-	return min(untilNoticed, allowed, p.idleWait)
+	allowed := max(p.firstJump, quiet)
+	return min(untilNoticed, allowed, p.longestJump)
 }
 
 // Hurry shortens a wait from Next in a rehearsal, whose rounds can be minutes apart. As in a real run, moves must start
 // right after their throttles are written, and leaders must change as soon as the limit allows. The argument
 // untilElections is the time until leaders can change again, or 0 if they can change now.
 func (p *Poller) Hurry(wait time.Duration, wroteSettings bool, untilElections time.Duration) time.Duration {
-	if p.foresee == nil {
+	if !p.isRehearsal() {
 		return wait
 	}
 	needed := cmp.Or(untilElections, wait)
@@ -126,7 +129,7 @@ func (p *Poller) Rounds(n int) time.Duration { return time.Duration(n) * p.Inter
 // CopiesEvery returns the time between two readings of the copies, with the argument as its minimum. A rehearsal reads
 // the copies in every long round. Otherwise brokers that have nearly finished would still look busy.
 func (p *Poller) CopiesEvery(least time.Duration) time.Duration {
-	if p.foresee != nil {
+	if p.isRehearsal() {
 		return max(least, p.Interval/2)
 	}
 	return max(least, p.Rounds(2))

@@ -48,6 +48,8 @@ func (s *Session) Observe(timeout time.Duration) error {
 
 // SetView replaces s.View with the view of a snapshot that was just read.
 func (s *Session) SetView(snap *state.Snapshot) {
+	// A move with a new target takes over the copies of the earlier move, but Kafka no longer lists them as being
+	// added. The journal still knows them.
 	inherited := s.Recorded.InheritedCopies(snap)
 	s.View = NewView(plans.WithCopies(snap, inherited), s.Clock.Now())
 	s.View.Inherited = inherited
@@ -87,7 +89,8 @@ func (s *Session) SnapshotOf(topics []string) (*state.Snapshot, error) {
 		}
 		hasSizes := slices.ContainsFunc(last.Brokers, func(b state.Broker) bool { return b.LogDirs != nil })
 		// A retry cannot bring the size if no broker reports sizes, or if a partition has no leader.
-		sizeIsLate := func(t *state.Topic) bool { return hasSizes && !t.Size().Known && t.FirstLeaderless() < 0 }
+		hasAllLeaders := func(t *state.Topic) bool { return t.FirstLeaderless() < 0 }
+		sizeIsLate := func(t *state.Topic) bool { return hasSizes && !t.Size().Known && hasAllLeaders(t) }
 		for _, name := range topics {
 			t := last.Topic(name)
 			if t == nil || t.Config == nil || sizeIsLate(t) {
@@ -173,7 +176,7 @@ func (s *Session) ReadConfigs(
 			return nil
 		})
 	}
-	s.configReads++
+	s.configReads++ // This is the seed of SomeBrokers, which now makes a new choice.
 	return readings, cmp.Or(readers.Wait(), s.StopReason())
 }
 

@@ -44,7 +44,7 @@ type Session struct {
 	// recentMoves has the moves that brokers can still show as running. See lag.go.
 	recentMoves map[state.TopicPartition]recentMove
 
-	// Pause is the pause that this command obeys, or nil. It applies to the whole command, even if it expires.
+	// Pause is the pause that this command obeys, or nil. The command keeps obeying a pause that expires.
 	Pause *journal.Pause
 	// preemptedBy is the command that has asked this one to stop, or nil.
 	preemptedBy atomic.Pointer[journal.Holder]
@@ -129,7 +129,7 @@ func (s *Session) StopReason() error {
 		s.interrupt()
 	default:
 	}
-	if s.ReadCtx.Err() == nil {
+	if isInterrupted := s.ReadCtx.Err() != nil; !isInterrupted {
 		return nil
 	}
 	if by := s.PreemptedBy(); by != nil {
@@ -164,7 +164,7 @@ func (s *Session) LimitTo(maxDuration time.Duration, work func() error) error {
 // its temporary settings. Call the returned function afterwards.
 // A request that is still unanswered at the end can reach Kafka after the process has exited.
 func (s *Session) AllowCleanUp() (done func()) {
-	if s.ReadCtx.Err() == nil {
+	if isInterrupted := s.ReadCtx.Err() != nil; !isInterrupted {
 		return func() {}
 	}
 	ctx, cancel := context.WithTimeout(s.Ctx, writeGrace)
@@ -255,7 +255,8 @@ func (s *Session) Write(w journal.Write, n int, send func(ctx context.Context) (
 	if err != nil {
 		return nil, err
 	}
-	answer := answerTo(s.Recorded.Last.Seq, errs)
+	writeSeq := s.Recorded.Last.Seq // The last record is the one that was written above.
+	answer := answerTo(writeSeq, errs)
 	s.noteSubmittedMoves(w, errs)
 	return errs, s.Record(journal.Record{Kind: journal.KindAnswer, Answer: answer})
 }
@@ -287,7 +288,7 @@ func (s *Session) send(n int, send func(ctx context.Context) ([]error, error)) (
 	if requestErr == nil {
 		return errs, nil
 	}
-	if s.Ctx.Err() != nil {
+	if gotSecondSignal := s.Ctx.Err() != nil; gotSecondSignal {
 		return nil, errInterrupted // The next run finds out whether the write was carried out.
 	}
 	// A write can consist of several requests. If only some of them were refused, keep the results of

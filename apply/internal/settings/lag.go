@@ -12,6 +12,9 @@ import (
 // A broker that is behind shows ballast's writes of a setting late, one after the other. This file keeps such answers
 // from being mistaken for a lost write, or for somebody else's change.
 
+// Three values of a setting appear here. The wanted value (v.Value) is what tasks need now. The latest value (v.latest)
+// is the last wanted value that Kafka has accepted. The prior value (record.Prior) is from before ballast's writes.
+
 // IsAccepted reports whether Kafka has accepted the wanted value, and the given brokers are late to show it. With
 // KRaft, a broker applies the metadata log in order, so it has that value before it learns of any later request.
 func (s *Settings) IsAccepted(key temporary.Key, value string, brokers ...state.BrokerID) bool {
@@ -20,18 +23,25 @@ func (s *Settings) IsAccepted(key temporary.Key, value string, brokers ...state.
 	if !isLatestWrite || v.blocker != nil || v.lost {
 		return false
 	}
-	return s.session.View.At.Sub(v.latestAt) >= session.LateAfter && s.isLate(v, s.session.View.Live(brokers))
+	return s.isLatestOverdue(v) && s.mayBeBehind(v, s.session.View.Live(brokers))
 }
 
-// isLate reports whether the given brokers, which have not confirmed a value, may only be behind.
-func (s *Settings) isLate(v *wantedValue, unconfirmed []state.BrokerID) bool {
+// mayBeBehind reports whether lag can explain why the given brokers have not confirmed a value.
+func (s *Settings) mayBeBehind(v *wantedValue, unconfirmed []state.BrokerID) bool {
 	allAnswer := state.CountWithout(unconfirmed, v.reading.Brokers) == 0
 	return allAnswer && s.isLatestRecent(v)
 }
 
-// isLatestRecent reports whether Kafka has accepted the latest value so recently that brokers may not show it yet.
+// isLatestOverdue reports whether brokers that keep up would show the latest value by now.
+func (s *Settings) isLatestOverdue(v *wantedValue) bool {
+	return s.session.View.At.Sub(v.latestAt) >= session.LateAfter
+}
+
+// isLatestRecent reports whether Kafka has accepted the latest value so recently that brokers which are behind may
+// not show it yet. A value can be both overdue and recent.
 func (s *Settings) isLatestRecent(v *wantedValue) bool {
-	return s.session.Clock.Now().Sub(v.latestAt) < max(state.LagTimeout, s.session.Poll.Rounds(8))
+	longestLag := max(state.LagTimeout, s.session.Poll.Rounds(8)) // Large clusters are polled less often.
+	return s.session.Clock.Now().Sub(v.latestAt) < longestLag
 }
 
 // lagBlocker returns the blocker for a value that is late.
@@ -60,6 +70,8 @@ func (s *Settings) resendUnlessRemoved(v *wantedValue, record *temporary.Setting
 		return
 	}
 	now := s.session.Clock.Now()
+	// A broker never goes back to older metadata. If one has shown ballast's value before, the value was removed since.
+	// But that removal can be an earlier restore by ballast itself, which the broker shows late.
 	hadShownValue := state.Overlap(v.reading.Brokers, v.witnesses)
 	mayShowOwnRestore := now.Before(v.restoreShowsBy)
 	isCertainlyRemoved := hadShownValue && !mayShowOwnRestore
@@ -91,7 +103,7 @@ func (s *Settings) replacesLateThrottle(v *wantedValue, record *temporary.Settin
 	}
 	isStillSet := !record.Restored && !v.lost
 	isNewValue := v.Value != v.latest
-	canBeLate := s.isLatestRecent(v) && s.session.View.At.Sub(v.latestAt) >= session.LateAfter
+	canBeLate := s.isLatestRecent(v) && s.isLatestOverdue(v)
 	return isStillSet && isNewValue && canBeLate
 }
 
@@ -143,7 +155,8 @@ func (s *Settings) awaitsOwnValue(record temporary.Setting) bool {
 	return waited < session.LateAfter
 }
 
-// isRestoreLate reports whether Kafka has accepted the restore of a setting, and brokers may only be behind.
+// isRestoreLate reports whether Kafka has accepted the restore of a setting, and lag can explain why brokers
+// do not show it.
 func (s *Settings) isRestoreLate(key temporary.Key, seen session.Reading) bool {
 	return len(seen.Brokers) > 0 && s.session.Clock.Now().Sub(s.restoredAt[key]) < state.LagTimeout
 }

@@ -48,7 +48,7 @@ func (s *Settings) unwanted(wanted temporary.Wanted) []temporary.Setting {
 
 // Unused returns the journal's settings that are not wanted, and can be restored now. It leaves out the
 // throttles of brokers that are down. A later run removes those throttles after the broker has returned.
-// If several brokers have stale metadata, a broker that has restarted can still appear to be down.
+// A restarted broker can be left out too, if several brokers have stale metadata that shows it as down.
 func (s *Settings) Unused(wanted temporary.Wanted) []temporary.Setting {
 	return lists.Filter(s.unwanted(wanted), s.reachable)
 }
@@ -105,7 +105,7 @@ func (s *Settings) ReleaseAll(wanted temporary.Wanted) error {
 		switch {
 		case len(s.Unused(wanted)) == 0:
 			return nil
-		case len(s.lateRestores) > 0:
+		case len(s.lateRestores) > 0: // Brokers are only behind, so restoreTimeout does not apply.
 			lag.Report(s.session, "the restore of "+phrase.Fold(s.lateRestores, 1, temporary.Key.String))
 		case s.session.Clock.Now().Sub(began) >= restoreTimeout:
 			return nil
@@ -116,7 +116,8 @@ func (s *Settings) ReleaseAll(wanted temporary.Wanted) error {
 		// Refresh the view during a longer wait. A broker may have died or returned, or a replica that
 		// blocks the restore of a min ISR may have caught up.
 		isLongWait := wait == session.LongestWait
-		if isLongWait || len(s.skipped) > 0 {
+		hasSkippedDownBroker := len(s.skipped) > 0
+		if isLongWait || hasSkippedDownBroker {
 			if err := s.session.Observe(restoreTimeout); err != nil {
 				return err
 			}
@@ -144,7 +145,8 @@ func (s *Settings) markReturnedBrokers() {
 		if slices.ContainsFunc(answers, showsAlive) {
 			resources := []state.ConfigResource{key.Resource()}
 			_, errs := s.session.Cluster.ConfigsFrom(s.session.ReadCtx, id, resources, []string{key.Name})
-			s.session.View.Alive[id] = errs[0] == nil
+			hasAnswered := errs[0] == nil
+			s.session.View.Alive[id] = hasAnswered
 		}
 	}
 }
@@ -164,7 +166,8 @@ func (s *Settings) release(records []temporary.Setting) error {
 		seen := shown[record.Key]
 		isOfDeletedTopic := record.IsOfDeletedTopic(s.topicOf(record.Key))
 		if isOfDeletedTopic {
-			// The earlier value was the deleted topic's. The new topic must not get it, so a restore only removes.
+			// A new topic with the same name must not get the deleted topic's earlier value. So a restore only
+			// removes ballast's value.
 			record.Prior = nil
 		}
 		action := s.releaseAction(record, seen)
@@ -230,6 +233,7 @@ func (s *Settings) releaseAction(record temporary.Setting, seen session.Reading)
 	if s.awaitsOwnValue(record) {
 		return temporary.Wait
 	}
+	// If the topic had no min ISR of its own, the restore makes it inherit one again.
 	inherited := 0
 	if record.IsMinISR() && record.Prior == nil {
 		inherited = cmp.Or(s.health.InheritedMinISR(record.Of), s.inherited[record.Of])
@@ -243,7 +247,9 @@ func (s *Settings) releaseAction(record temporary.Setting, seen session.Reading)
 	if record.IsMinISR() {
 		s.blockers[record.Key] = s.health.MinISRGate(record.Of, seen.Number(), record.PriorMinISR(inherited))
 	}
-	if s.blockers[record.Key] != nil || s.session.Clock.Now().Before(s.restoring[record.Key]) {
+	isGateClosed := s.blockers[record.Key] != nil
+	resendAt := s.restoring[record.Key]
+	if isGateClosed || s.session.Clock.Now().Before(resendAt) {
 		return temporary.Wait
 	}
 	return action

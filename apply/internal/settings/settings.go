@@ -58,10 +58,10 @@ type Settings struct {
 
 	// Written is when a value was last set.
 	Written time.Time
-	// verified is when the confirmed values were last read again.
-	verified time.Time
-	// released is when unused settings were last restored.
-	released time.Time
+	// verifiedAt is when the confirmed values were last read again.
+	verifiedAt time.Time
+	// releasedAt is when unused settings were last restored.
+	releasedAt time.Time
 	// Restored lists the throttles that this run has restored.
 	Restored []event.ThrottleChange
 	// KeepAll turns all restores off. Set it if the journal's settings belong to moves that this command
@@ -92,12 +92,12 @@ type wantedValue struct {
 
 	// The next three fields detect a cluster that accepts a value, but drops it. See noteAccepted and Gate.
 	//
-	// accepted is when Kafka accepted the value. It is reset once brokers show any value for the config.
-	accepted time.Time
-	// resent is true if accepted is the time of the second write.
+	// acceptedAt is when Kafka accepted the value. It is reset once brokers show any value for the config.
+	acceptedAt time.Time
+	// resent is true if acceptedAt is the time of the second write.
 	resent bool
-	// missing is when brokers last agreed that the config is not set.
-	missing time.Time
+	// missingAt is when brokers last agreed that the config is not set.
+	missingAt time.Time
 
 	// announce is true if the value was written, and no event has reported that yet.
 	announce bool
@@ -107,8 +107,8 @@ type wantedValue struct {
 	lost bool
 	// warned is true once the run has warned of such a change.
 	warned bool
-	// yielded is true if the run has given up on the value. Only a min ISR is given up.
-	yielded bool
+	// givenUp is true if the run has given up on the value. Only a min ISR is given up.
+	givenUp bool
 	// refusedUntil is when to try again after Kafka has refused a throttle.
 	refusedUntil time.Time
 }
@@ -168,8 +168,9 @@ func (s *Settings) InPlace(key temporary.Key, value string, brokers ...state.Bro
 }
 
 // Gate returns a blocker if a wanted value cannot be written, or if the given brokers take unusually long
-// to confirm it. The blocker's gate gets the given name, unless the brokers may only be behind. During the usual
-// short wait, Gate returns nil, so callers must also check InPlace.
+// to confirm it. During the usual short wait, Gate returns nil, so callers must also check InPlace.
+//
+// The argument name is the gate to report for a long wait. Brokers that may only be behind get lagBlocker instead.
 func (s *Settings) Gate(name string, key temporary.Key, brokers ...state.BrokerID) *event.Blocker {
 	v := s.inUse[key]
 	if v == nil {
@@ -180,15 +181,17 @@ func (s *Settings) Gate(name string, key temporary.Key, brokers ...state.BrokerI
 	}
 	unconfirmed := state.Without(s.session.View.Live(brokers), v.shownBy)
 	waited := s.session.View.At.Sub(v.since)
+	reportLagAfter := max(session.LateAfter, s.session.Poll.Rounds(2))
+	usualWait := max(session.MetadataGracePeriod, s.session.Poll.Rounds(2))
 	switch {
 	case len(unconfirmed) == 0:
 		return nil
-	case s.isLate(v, unconfirmed) && waited > max(session.LateAfter, s.session.Poll.Rounds(2)):
+	case s.mayBeBehind(v, unconfirmed) && waited > reportLagAfter:
 		return lagBlocker(key, v, unconfirmed)
-	case waited <= max(session.MetadataGracePeriod, s.session.Poll.Rounds(2)):
+	case waited <= usualWait:
 		return nil
 	}
-	isDropped := !v.accepted.IsZero() && v.missing.Sub(v.accepted) > s.dropPatience()
+	isDropped := !v.acceptedAt.IsZero() && v.missingAt.Sub(v.acceptedAt) > s.dropPatience()
 	if isDropped {
 		return event.ClusterBlocker(name, event.NoBroker, "",
 			"the cluster accepted %s, but does not show it, and may have dropped it. No copy starts without it", key).
@@ -227,9 +230,9 @@ func (s *Settings) Confirm() error {
 func (s *Settings) Reconcile(wanted temporary.Wanted) error {
 	now := s.session.View.At
 	s.track(wanted)
-	verify := now.Sub(s.verified) >= max(verifyEvery, s.session.Poll.Rounds(8))
+	verify := now.Sub(s.verifiedAt) >= max(verifyEvery, s.session.Poll.Rounds(8))
 	if verify {
-		s.verified = now
+		s.verifiedAt = now
 	}
 	decisions, err := s.compare(verify)
 	if err != nil {
@@ -238,10 +241,10 @@ func (s *Settings) Reconcile(wanted temporary.Wanted) error {
 	if err := s.set(decisions); err != nil {
 		return err
 	}
-	if now.Sub(s.released) < releaseEvery {
+	if now.Sub(s.releasedAt) < releaseEvery {
 		return nil
 	}
-	s.released = now
+	s.releasedAt = now
 	s.reportSkippedBrokers(wanted)
 	return s.release(s.Unused(wanted))
 }
@@ -286,8 +289,9 @@ func (s *Settings) Establish(wanted temporary.Wanted) error {
 			return nil
 		}
 		late := lists.Filter(missing, func(key temporary.Key) bool {
-			return s.isLate(s.inUse[key], s.session.View.Live(s.inUse[key].Brokers))
+			return s.mayBeBehind(s.inUse[key], s.session.View.Live(s.inUse[key].Brokers))
 		})
+		// A value counts as late only for a limited time after Kafka has accepted it, so this wait ends too.
 		if len(late) > 0 {
 			lag.Report(s.session, phrase.Fold(late, 1, temporary.Key.String))
 		} else if s.session.Clock.Now().Sub(began) >= restoreTimeout {
@@ -308,7 +312,9 @@ func (s *Settings) LostThrottles() []temporary.Key {
 // track makes inUse match the wanted values. A value that has changed must be confirmed again.
 func (s *Settings) track(wanted temporary.Wanted) {
 	// A value that the run has given up on stays, so that its blocker lasts for the rest of the run.
-	maps.DeleteFunc(s.inUse, func(key temporary.Key, v *wantedValue) bool { return wanted[key].Value == "" && !v.yielded })
+	maps.DeleteFunc(s.inUse, func(key temporary.Key, v *wantedValue) bool {
+		return wanted[key].Value == "" && !v.givenUp
+	})
 	for key, w := range wanted {
 		if w.Value == "" {
 			continue
@@ -360,7 +366,7 @@ func (s *Settings) brokersToAsk(verify bool) map[temporary.Key][]state.BrokerID 
 	for key, v := range s.inUse {
 		live := s.session.View.Live(v.Brokers)
 		unconfirmed := state.Without(live, v.shownBy)
-		cannotWrite := v.yielded || s.session.Clock.Now().Before(v.refusedUntil)
+		cannotWrite := v.givenUp || s.session.Clock.Now().Before(v.refusedUntil)
 		switch {
 		case cannotWrite, s.isRecreated(key), len(live) == 0:
 			continue
@@ -426,9 +432,9 @@ func (v *wantedValue) noteReading(r session.Reading, now time.Time) {
 		return
 	}
 	if r.Own == nil {
-		v.missing = now
+		v.missingAt = now
 	} else {
-		v.accepted = time.Time{}
+		v.acceptedAt = time.Time{}
 	}
 }
 
@@ -453,9 +459,10 @@ func (s *Settings) set(decisions []decision) error {
 				continue
 			}
 		case d.action == temporary.Yield:
+			// The run corrects somebody else's change only once, and yields to the second.
 			changedTwice = fmt.Errorf("somebody has changed %s twice", d.key)
 			continue
-		case d.action != temporary.Write:
+		case d.action != temporary.Write: // The action is PutBack or Correct.
 			s.noteCorrection(d)
 		}
 		if t := s.topicOf(d.key); t != nil {
@@ -463,14 +470,15 @@ func (s *Settings) set(decisions []decision) error {
 		}
 		values = append(values, d.next)
 	}
+	// A min ISR is lowered only if two brokers confirm the ISRs that its gate has seen. Throttles always pass.
 	values = session.ConfirmedByOthers(s.session, values, topicOfMinISR)
-	// Values that the journal's records already cover go in a write of their own, which needs no record.
+	// The values that the journal already covers are written separately, because that write can skip the journal.
 	covered := slices.DeleteFunc(slices.Clone(values), s.needsRecord)
-	others := lists.Filter(values, s.needsRecord)
+	uncovered := lists.Filter(values, s.needsRecord)
 	if err := s.write(covered); err != nil {
 		return err
 	}
-	return cmp.Or(s.write(others), changedTwice)
+	return cmp.Or(s.write(uncovered), changedTwice)
 }
 
 // write writes the latest value of each record, and notes when to send it again. If Kafka rejects a
@@ -496,7 +504,9 @@ func (s *Settings) write(values []temporary.Setting) error {
 		if v.lost {
 			v.resendAt = s.Written.Add(releaseEvery)
 		}
-		if session.OutcomeOf(errs[i]) != session.Rejected || errors.Is(errs[i], kerr.UnknownTopicOrPartition) {
+		isRejected := session.OutcomeOf(errs[i]) == session.Rejected
+		isTopicMissing := errors.Is(errs[i], kerr.UnknownTopicOrPartition)
+		if !isRejected || isTopicMissing {
 			continue
 		}
 		// Blocking new moves is enough only if no copy runs unthrottled. So the rejected value must be for a move that
@@ -524,13 +534,13 @@ func (s *Settings) write(values []temporary.Setting) error {
 // time. The second write restarts the wait, but later writes do not.
 func (v *wantedValue) noteAccepted(key temporary.Key, now time.Time, patience time.Duration) {
 	switch {
-	case v.accepted.IsZero():
-		v.accepted, v.resent = now, false
+	case v.acceptedAt.IsZero():
+		v.acceptedAt, v.resent = now, false
 		if !key.IsMinISR() {
 			v.resendAt = now.Add(patience / 2)
 		}
 	case !v.resent:
-		v.accepted, v.resent = now, true
+		v.acceptedAt, v.resent = now, true
 	}
 }
 
@@ -581,7 +591,7 @@ func (s *Settings) prepareToLowerMinISR(d decision) bool {
 // giveUp stops trying to lower a min ISR. The moves that need the lower value are blocked for the rest of
 // the run.
 func (v *wantedValue) giveUp(why string, args ...any) {
-	v.yielded = true
+	v.givenUp = true
 	const advice = "Check the topic's min.insync.replicas, and plan again."
 	v.blocker = event.ClusterBlocker("min_isr_hold", event.NoBroker, advice, why, args...).LastingIf(true)
 }

@@ -40,13 +40,14 @@ func (s *Settings) recordOf(key temporary.Key) *temporary.Setting {
 // topic lacks ballast's values, which looks as if somebody had removed them. The view can be too old to
 // show the new id, so two brokers are asked before such values are put back.
 func (s *Settings) withoutRecreated(decisions []decision) []decision {
-	corrected := lists.Filter(decisions, func(d decision) bool {
-		return d.action != temporary.Write && s.topicOf(d.key) != nil
+	changedByOthers := lists.Filter(decisions, func(d decision) bool {
+		isChangedByOthers := d.action != temporary.Write
+		return isChangedByOthers && s.topicOf(d.key) != nil
 	})
-	if len(corrected) == 0 {
+	if len(changedByOthers) == 0 {
 		return decisions
 	}
-	topics := lists.SortedUnique(lists.Map(corrected, func(d decision) string { return d.key.Of }))
+	topics := lists.SortedUnique(lists.Map(changedByOthers, func(d decision) string { return d.key.Of }))
 	answers := s.session.Cluster.MetadataFromTwo(s.session.ReadCtx, s.session.View.LiveBrokers(), topics)
 	return lists.Filter(decisions, func(d decision) bool {
 		viewed := s.topicOf(d.key)
@@ -66,12 +67,14 @@ func (s *Settings) withoutRecreated(decisions []decision) []decision {
 // value that ballast has written for the old topic.
 func (s *Settings) releaseOfDeletedTopic(record temporary.Setting, seen session.Reading) temporary.Action {
 	confirmed := session.ConfirmedByOthers(s.session, []string{record.Of}, func(topic string) string { return topic })
+	viewMayBeStale := len(confirmed) == 0
+	nextRestoreAt := s.restoring[record.Key]
 	switch {
-	case !seen.Known, len(confirmed) == 0:
+	case !seen.Known, viewMayBeStale:
 		return temporary.Wait
 	case record.IsMinISR(), !record.IsOurs(seen.Own):
 		return temporary.Forget
-	case s.session.Clock.Now().Before(s.restoring[record.Key]):
+	case s.session.Clock.Now().Before(nextRestoreAt):
 		return temporary.Wait
 	}
 	return temporary.Restore

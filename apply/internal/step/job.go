@@ -27,7 +27,7 @@ type Job struct {
 }
 
 // NewJob returns the job for a plan, starting from the session's current view. If throttle is not nil, it
-// replaces the plan's throttle. It is in bytes per second, and 0 turns the throttle off.
+// replaces the plan's throttle. The unit is bytes per second, and 0 turns the throttle off.
 func NewJob(s *session.Session, plan *plans.Plan, throttle *int64) *Job {
 	j := &Job{
 		Plan:          plan,

@@ -34,8 +34,8 @@ type Kind interface {
 	Ended(tasks []*Task) error
 	// Gate returns what a task has to wait for before its request, or nil.
 	Gate(t *Task) *event.Blocker
-	// Admit chooses which of the tasks with open gates start in this round, for example to keep to a
-	// limit.
+	// Admit chooses which of the ready tasks start in this round, for example to keep to a limit. A task is ready
+	// if Gate has returned nil for it.
 	Admit(ready []*Task) ([]*Task, error)
 	// Request sends one request for the tasks, and returns an error for each of them.
 	Request(ctx context.Context, tasks []*Task) ([]error, error)
@@ -58,8 +58,8 @@ type Destroyer interface {
 	// Destroys reports whether a step can delete records. If so, the loop reads the whole cluster right
 	// before the request, and calls Unconsented.
 	Destroys(s *plans.Step) bool
-	// Unconsented returns the reason why a step must not run: in the live cluster, it would delete records
-	// without consent. It returns "" if the step can run.
+	// Unconsented checks whether a step would delete records of the live cluster without consent. If so, it
+	// returns an explanation. It returns "" if the step can run.
 	Unconsented(s *plans.Step, live *state.Snapshot) string
 }
 
@@ -97,7 +97,7 @@ func Admit(kind Kind, ready []*Task) ([]*Task, error) {
 }
 
 // Send sends one request for tasks of a kind, records it in the journal, and marks the tasks as submitted.
-// Its results are those of session.Session.Write.
+// It returns one error per task, and a separate error if the run must stop writing. See session.Session.Write.
 func Send(s *session.Session, kind Kind, tasks []*Task) ([]error, error) {
 	w := journal.Write{Op: journal.Op(kind.Info().Kind), Items: lists.Map(tasks, (*Task).Item)}
 	if annotator, ok := kind.(Annotator); ok {
@@ -126,7 +126,7 @@ type Info struct {
 	Started string
 	// Done announces tasks that have succeeded, for example "Created".
 	Done string
-	// DoneEvent is the kind of that event. It defaults to event.StepDone.
+	// DoneEvent is the kind of event that announces a success. It defaults to event.StepDone.
 	DoneEvent event.Kind
 	// WhyReverted is the failure message for a task that was undone: a broker has shown its effect, and no longer does.
 	// A kind needs it only if the kind is a Placer, returns Answers, or sets BypassesMetadata.

@@ -6,8 +6,8 @@ import (
 	"ballast/state"
 )
 
-// This file has the types with which a kind reports brokers that are behind, which means that their metadata lacks
-// recent writes. The loop reacts to them in lag.go of package apply.
+// This file has the types with which a Kind of task reports brokers that are behind. A broker is behind if its
+// metadata lacks recent writes. The loop reacts to such brokers in lag.go of package apply.
 
 // Answers says which brokers show a task's write, and which do not. Brokers that gave no answer are in neither list.
 type Answers struct{ ShownBy, Behind []state.BrokerID }

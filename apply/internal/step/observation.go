@@ -10,13 +10,14 @@ import (
 // Observation is the result of comparing a task with the cluster. The zero value has StageUnknown.
 type Observation struct {
 	Stage Stage
-	// Why explains StageUnknown, StageAltered and StageConflict to the user. For StageLate, see LateOr.
+	// Why explains StageUnknown, StageAltered and StageConflict to the user. With StageLate, the user sees it only if
+	// the brokers never show the write.
 	Why string
 	// Remedy is shown after Why. It can be nil.
 	Remedy *diag.Remedy
 	// Blocker is what a task in StageInProgress waits for. It is nil if the task is advancing.
 	Blocker *event.Blocker
-	// Answers is set if the kind has asked single brokers about the task.
+	// Answers says which brokers show the task's write. It is nil unless brokers were asked individually.
 	Answers *Answers
 }
 

@@ -37,7 +37,8 @@ type Task struct {
 	// Remedies are shown after Failure.
 	Remedies []diag.Remedy
 	// Ours is true once a run of this plan has sent the task's request.
-	Ours  bool
+	Ours bool
+	// Reply says what is known about the effect of the task's last request.
 	Reply Reply
 
 	// Seen is what this round's check has found. It is StageUnknown if the round has skipped the task.
@@ -52,6 +53,7 @@ type Task struct {
 	FirstTry time.Time
 	NextTry  time.Time
 
+	// Turn says what a pending task waits for, apart from its gates. With Next, it waits for nothing else.
 	Turn Turn
 	// NeverFits is true if Turn is TooLong, and even the whole of -max-duration is too short for the task.
 	NeverFits bool
@@ -67,8 +69,8 @@ type Task struct {
 	Postponed bool
 }
 
-// SetStatus changes the task's status, and clears Blocker, MismatchSince and Late. It does nothing if the table
-// of transitions does not allow the change.
+// SetStatus changes the task's status, and ends all of its waits except a wait for another task. It does nothing if
+// the table of transitions does not allow the change.
 func (t *Task) SetStatus(to Status) {
 	if !slices.Contains(transitions[t.Status], to) {
 		return
@@ -113,7 +115,10 @@ func (t *Task) SetTurnIf(holds bool, turn Turn) {
 }
 
 // IsAbandoned reports whether the task is a move of an earlier run that was cancelled or replaced.
-func (t *Task) IsAbandoned() bool { return t.Step == nil && t.Finished() && t.Status != Succeeded }
+func (t *Task) IsAbandoned() bool {
+	isFromEarlierRun := t.Step == nil
+	return isFromEarlierRun && t.Finished() && t.Status != Succeeded
+}
 
 // Active reports whether the run still waits for the task.
 func (t *Task) Active() bool {
@@ -123,7 +128,8 @@ func (t *Task) Active() bool {
 	if t.Unrelated {
 		// The run leaves such a move running. But if the move seems to be over, the run waits until that is certain, so
 		// that it can restore the move's throttles.
-		return !t.MismatchSince.IsZero()
+		seemsOver := !t.MismatchSince.IsZero()
+		return seemsOver
 	}
 	return true
 }
@@ -138,7 +144,7 @@ func (t *Task) WaitFor(blocker *event.Blocker, now time.Time) {
 		t.Postponed = false
 	case t.Blocker == nil:
 		t.BlockedSince = now
-	case t.Blocker.IsLag() && !blocker.IsLag(): // A wait for brokers does not use up gate_timeout.
+	case t.Blocker.IsLag() && !blocker.IsLag(): // A wait for lagging brokers does not use up gate_timeout.
 		t.BlockedSince = now
 	}
 	t.Blocker = blocker
