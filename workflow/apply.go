@@ -52,7 +52,8 @@ func Apply(ctx context.Context, o Options, request ApplyRequest) (Applied, error
 	if a.Unapplied != nil || a.Unrecorded != nil {
 		a.Exit = apply.ExitStopped
 	} else if isUnfinishedMerge {
-		// Unapplied is nil, so earlier jobs have already reported all that is left. It does not fail this job too.
+		// Unapplied is nil, so earlier jobs have already reported every change that is left. Those changes must not
+		// fail this job too.
 		a.Exit = apply.ExitDone
 	}
 	return a, err
@@ -67,9 +68,10 @@ type applyRun struct {
 	request ApplyRequest
 	// rehearsal is nil if the run changes a live cluster.
 	rehearsal *rehearsal
-	// checkedCommit is the last applied commit that checkCheckout has already compared the checkout with.
+	// checkedCommit is the cluster's last applied commit, once checkCheckout has compared it with the checkout.
 	checkedCommit string
-	// cursorsAtResume has the cursors from before the first write of a resumed run, by name.
+	// cursorsAtResume has the cursors from before the first write of a resumed run, by name. A cursor records the
+	// last applied commit and the merged changes that are still pending.
 	cursorsAtResume map[string]journal.Cursor
 }
 
@@ -99,6 +101,7 @@ func (r *applyRun) apply(ctx context.Context) (Applied, error) {
 	result, err := r.run(ctx, apply.Options{Env: r.env(r.commit(ctx))})
 	refusal, isRefused := errors.AsType[*apply.Refusal](err)
 	if isRefused && refusal.Code == "stale_plan" && r.request.PlanFile != "" {
+		// The only remedy for a stale plan is to plan again. Make that command name the same file.
 		refusal.Remedies[0].Command = r.planAgain(r.request.PlanFile)
 	}
 	if err != nil {
@@ -204,9 +207,9 @@ func (r *applyRun) checkDirOfPlan() error {
 }
 
 // connectForOlderPlan connects to the cluster for a saved or resumed plan. Errors in the configuration matter
-// only if they concern that plan, which approve checks later.
+// only if they concern that plan. The method approve checks for those errors later.
 func (r *applyRun) connectForOlderPlan(ctx context.Context) error {
-	r.ws.scope = plans.Only() // This is the empty scope.
+	r.ws.scope = plans.Only() // The scope is empty, so that errors in single declarations do not count yet.
 	if err := r.ws.connect(ctx); err != nil {
 		return err
 	}
@@ -244,13 +247,13 @@ func (r *applyRun) run(ctx context.Context, o apply.Options) (apply.Result, erro
 	o.MaxDuration = r.request.MaxDuration
 	o.IgnorePause = r.request.IgnorePause
 	o.Resume = r.request.Resume
-	if o.Resume && len(r.ws.Loaded.Desired.Files) > 0 {
+	if o.Resume && len(r.ws.Loaded.Desired.Files) > 0 { // Without configuration files, the plan keeps its own limits.
 		o.Settings = &r.ws.Loaded.Desired.Apply
 	}
 	if r.rehearsal != nil {
 		r.prepareRehearsal()
 		o.Clock = r.rehearsal.clock
-		if r.request.Speed == 0 {
+		if asFastAsPossible := r.request.Speed == 0; asFastAsPossible {
 			o.Foresee = r.rehearsal.box.UntilNextEvent
 		}
 	}
@@ -260,8 +263,9 @@ func (r *applyRun) run(ctx context.Context, o apply.Options) (apply.Result, erro
 	if ctx.Err() != nil {
 		return apply.Result{}, diag.Interrupted()
 	}
+	// From here on, the run itself waits for a missing controller, for up to gate_timeout. Single reads need not wait.
 	const clientDefault = 0
-	r.ws.Client.LimitWaitForController(clientDefault) // A run that has begun waits up to gate_timeout.
+	r.ws.Client.LimitWaitForController(clientDefault)
 	// The run outlives ctx, because it must still record what it leaves behind.
 	o.Stop = ctx.Done()
 	result, err := r.request.Execute(context.WithoutCancel(ctx), o)

@@ -60,7 +60,7 @@ func (r *applyRun) checkPlan() error {
 	return apply.CheckPlan(p)
 }
 
-// checkUnattendedLosses refuses a plan that deletes records with -auto-approve, if jobs apply merges to the
+// checkUnattendedLosses refuses -auto-approve for a plan that deletes records, if jobs apply merges to the
 // cluster. On such a cluster, allow_data_loss may be left from an earlier merge, and somebody may have changed the
 // value by hand since. The loss is allowed if -target names the setting, or if a merged change of it is still pending.
 //
@@ -70,7 +70,7 @@ func (r *applyRun) checkUnattendedLosses(ctx context.Context, live *state.Snapsh
 	if !r.request.AutoApprove || r.rehearsal != nil {
 		return nil
 	}
-	getsMerges := len(r.ws.Journal.LastRead().Cursors()) > 0
+	getsMerges := len(r.ws.Journal.LastRead().Cursors()) > 0 // A cursor records the last commit that a job has applied.
 	isLocal := r.ws.Options.LocalJournal != ""
 	isUnread := live.IsUnread(state.PartJournal)
 	mayGetMerges := getsMerges || isLocal || isUnread
@@ -98,7 +98,7 @@ func (r *applyRun) checkUnattendedLosses(ctx context.Context, live *state.Snapsh
 	switch {
 	case isUnread:
 		summary = "This plan deletes records, and the journal with the merges cannot be read"
-	case !getsMerges:
+	case isLocal && !getsMerges:
 		summary = "This plan deletes records, and -local-journal hides the merges"
 	}
 	return &apply.Refusal{
@@ -140,7 +140,7 @@ func (r *applyRun) checkDeclarationErrors() error {
 // configuration, so only its changes that delete records are checked.
 func (r *applyRun) checkDeclared() error {
 	d := r.ws.Loaded.Desired
-	if len(d.Files) == 0 {
+	if hasConfiguration := len(d.Files) > 0; !hasConfiguration {
 		return nil
 	}
 	name, p := "The journal's plan ", r.Plan
@@ -185,7 +185,8 @@ func (r *applyRun) useJournalOfPlan() error {
 	ofPlan := r.Plan.Journal
 	declared := &r.ws.Loaded.Desired.Journal
 	differs := declared.Backend != ofPlan.Backend || declared.Topic != ofPlan.Topic
-	if len(r.ws.Loaded.Desired.Files) > 0 && differs {
+	hasConfiguration := len(r.ws.Loaded.Desired.Files) > 0
+	if hasConfiguration && differs {
 		return diag.Fail("The journal has moved since the plan was made",
 			"The plan uses %s, the configuration %s. Nothing was applied. Plan again: %s",
 			describeJournal(ofPlan), describeJournal(*declared), r.ws.withFlags(r.planAgain("FILE")))

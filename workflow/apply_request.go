@@ -21,7 +21,7 @@ type ApplyRequest struct {
 	Resume bool
 	// Changed applies what git shows as changed since the last applied commit.
 	Changed bool
-	// Since replaces the last applied commit for Changed, unless it is "".
+	// Since is the commit that Changed compares with. It defaults to the last applied commit.
 	Since string
 
 	// AutoApprove applies a new plan without calling Confirm.

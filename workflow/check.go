@@ -50,7 +50,7 @@ func (ws *workspace) checkLive(ctx context.Context, o check.Options, wait time.D
 	}
 	c := &liveCheck{ws: ws, traffic: traffic, options: o}
 	deadline := time.Now().Add(wait)
-	passedBefore := false
+	previousPassed := false
 	announced := ""
 	for {
 		began := time.Now()
@@ -58,7 +58,7 @@ func (ws *workspace) checkLive(ctx context.Context, o check.Options, wait time.D
 		r, err := c.next(ctx, isLast)
 		passed := err == nil && r.OK
 		failure, isTemporary := failureOfCheck(r, err)
-		needsSecondPass := passed && !passedBefore
+		needsSecondPass := passed && !previousPassed
 		needsAnotherCheck := needsSecondPass || isTemporary
 		// A quick check never decides the result, so a full one follows it even after the deadline.
 		mayCheckAgain := c.wasQuick || time.Now().Before(deadline)
@@ -72,7 +72,7 @@ func (ws *workspace) checkLive(ctx context.Context, o check.Options, wait time.D
 			ws.Options.Reporter.Notice("Waiting: " + phrase.Safe(failure))
 			announced = failure
 		}
-		passedBefore = passed
+		previousPassed = passed
 
 		// Wait longer between checks if the cluster is slow to read.
 		pause := max(c.backoff(), time.Since(began))
@@ -114,8 +114,8 @@ type liveCheck struct {
 	wasQuick bool
 }
 
-// backoff returns the shortest pause before the next check. It doubles with every second failure that only a full
-// check finds, from 1 second up to 8.
+// backoff returns the shortest pause before the next check. Full checks are expensive, so the pause grows while
+// only they find the failure. It starts at 1s, and doubles after every two such checks, up to 8s.
 func (c *liveCheck) backoff() time.Duration {
 	const maxDoublings = 3
 	doublings := min(c.fullFailures/2, maxDoublings)
@@ -156,6 +156,7 @@ func (c *liveCheck) quickFailure(ctx context.Context) *check.Report {
 	if err != nil {
 		return nil
 	}
+	// The metadata has no configs, so reuse those of the last full check. If a topic lacks them, a full check is needed.
 	snap.NotOffered.Configs = c.unhealthy.NotOffered.Configs
 	for i := range snap.Topics {
 		earlier := c.unhealthy.Topic(snap.Topics[i].Name)

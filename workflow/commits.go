@@ -109,7 +109,11 @@ func (ws *workspace) cursorIn(ctx context.Context, recorded *journal.State) jour
 	// A directory has one block per Kafka cluster. So if the directory has a cursor under another label, the
 	// block was renamed, and the cursor belongs to it.
 	ofDirectory := lists.Filter(slices.Collect(maps.Values(cursors)), func(c journal.Cursor) bool {
-		return c.Dir == checkout.Dir && checkout.CheckAncestor(ctx, c.FirstCommit) == nil
+		if c.Dir != checkout.Dir {
+			return false
+		}
+		isSameRepository := checkout.CheckAncestor(ctx, c.FirstCommit) == nil
+		return isSameRepository
 	})
 	if len(ofDirectory) == 1 {
 		return ofDirectory[0]
@@ -220,11 +224,12 @@ func commitBeforeCluster(ctx context.Context, h *git.History) (parent string, ad
 	label := h.Latest.Desired.Cluster.Name
 	isNewLabel := label != "" && !slices.Contains(before.Clusters, label)
 	// Read returns an empty version unless the parent declares the head's cluster, under whichever label.
-	hadOtherLabel := !before.IsEmpty() && len(before.Clusters) > 0
+	parentDeclaresCluster := !before.IsEmpty() && len(before.Clusters) > 0
+	// A block that has disappeared may be this one under its old label.
 	removesBlock := slices.ContainsFunc(before.Clusters, func(earlier string) bool {
 		return !slices.Contains(h.Latest.Clusters, earlier)
 	})
-	return parent, isNewLabel && !hadOtherLabel && !removesBlock
+	return parent, isNewLabel && !parentDeclaresCluster && !removesBlock
 }
 
 // readBase returns the configurations that a merge compares the head with. The first is that of the commit
@@ -275,8 +280,9 @@ func (m *mergeRun) readStart(ctx context.Context) (v *merge.Version, err error) 
 	// The first job can start from a commit that lacks this cluster. With -since, a later job can too, if the commit
 	// declares other clusters. That is how a new or rebuilt cluster gets everything that is declared.
 	isFirstJob := m.cursor.Commit == ""
-	mayLackCluster := isFirstJob || (m.options.Since != "" && len(v.Clusters) > 0)
-	if v.IsEmpty() && !mayLackCluster {
+	declaresAnyCluster := len(v.Clusters) > 0
+	mayLackCluster := isFirstJob || (m.options.Since != "" && declaresAnyCluster)
+	if lacksCluster := v.IsEmpty(); lacksCluster && !mayLackCluster {
 		return nil, merge.Unusable("commit %.12s does not have this cluster in %q", commit, dir)
 	}
 	return v, nil

@@ -35,7 +35,8 @@ func dial(ctx context.Context, f ConnectFlags, d *config.Desired) (*kafka.Client
 // blocks, a command that writes also needs a cluster_id in its block. found is the id that the brokers report.
 func checkIdentity(f ConnectFlags, d *config.Desired, bootstrap []string, found string) error {
 	own := d.Identity()
-	if len(d.Identities) < 2 || own.ID == found {
+	hasSeveralClusters := len(d.Identities) > 1
+	if !hasSeveralClusters || own.ID == found {
 		return nil
 	}
 	brokers := phrase.Safe(strings.Join(bootstrap, ", "))

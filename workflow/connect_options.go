@@ -26,8 +26,8 @@ type ConnectFlags struct {
 	CommandConfig string
 	// Embedded is true if the cluster is a sandbox that runs in this process.
 	Embedded bool
-	// Writes is true if the command can change the cluster or its journal. With several cluster blocks, it
-	// then needs a cluster_id. Apply sets it. A caller of Open must set it before it writes.
+	// Writes is true if the command can change the cluster or its journal. Such a command needs a cluster_id if
+	// there are several cluster blocks. Apply sets Writes itself. A caller of Open must set Writes before writing.
 	Writes bool
 
 	// Dial replaces the network and the proxy in tests. Otherwise it is nil.
@@ -121,11 +121,10 @@ func fillInRegion(o *kafka.Options, block config.Cluster) error {
 // securityOptions returns the TLS and SASL options from -command-config, or else from the cluster block. If
 // they come from a properties file, they can include bootstrap addresses.
 func securityOptions(f ConnectFlags, block config.Cluster) (o kafka.Options, err error) {
-	var at diag.Source
-	file := f.CommandConfig
+	var at diag.Source // the line that an error points to; a flag has none
 	switch {
-	case file != "":
-		o, err = credentials.ReadProperties("-command-config", file)
+	case f.CommandConfig != "":
+		o, err = credentials.ReadProperties("-command-config", f.CommandConfig)
 	case block.PropertiesFile != "":
 		at = block.Source
 		o, err = credentials.ReadProperties("properties_file", block.PropertiesFile)
@@ -152,16 +151,16 @@ func tlsOf(t *config.TLS) (*tls.Config, error) {
 	if t == nil {
 		return nil, nil
 	}
-	input := func(name, file, text string) credentials.Input {
+	fileOrPEM := func(name, file, text string) credentials.Input {
 		if file != "" {
 			return credentials.Input{Setting: name + "_file", File: file}
 		}
 		return credentials.Input{Setting: name + "_pem", Text: text}
 	}
 	return credentials.TLS{
-		Authorities: input("ca", t.CAFile, t.CAPEM),
-		Certificate: input("cert", t.CertFile, t.CertPEM.Reveal()),
-		Key:         input("key", t.KeyFile, t.KeyPEM.Reveal()),
+		Authorities: fileOrPEM("ca", t.CAFile, t.CAPEM),
+		Certificate: fileOrPEM("cert", t.CertFile, t.CertPEM.Reveal()),
+		Key:         fileOrPEM("key", t.KeyFile, t.KeyPEM.Reveal()),
 		KeyPassword: credentials.Password{Setting: "key_password", Text: t.KeyPassword.Reveal()},
 		ServerName:  t.ServerName,
 	}.Config()

@@ -44,7 +44,7 @@ func planForConsumers(
 ) (p *plans.Plan, snap *state.Snapshot, err error) {
 	onlyCluster := ws.Options.Connect.SpecifiesCluster() && !files.HasConfiguration(ws.Options.Dir)
 	if file == "" && !onlyCluster {
-		p, seen := planTargets(ctx, ws, extraReads{onlyEdits: true})
+		p, seen := planTargets(ctx, ws, extraReads{hidesFindings: true})
 		if p.Errored {
 			ws.Options.Reporter.GroupedDiagnostics(ws.Loaded, p.Diagnostics)
 		}

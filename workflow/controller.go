@@ -20,8 +20,8 @@ const (
 	urgentControllerTimeout = 15 * time.Second
 )
 
-// RequireController returns an error if no controller answers within 25 seconds, or if ctx ends. A cluster that denies
-// or lacks the request passes.
+// RequireController returns an error if no controller answers within 25 seconds, or if ctx ends. It returns nil if the
+// cluster denies or does not support the request that checks the controller.
 func (c *Cluster) RequireController(ctx context.Context) error { return c.ws.requireController(ctx) }
 
 func (ws *workspace) requireController(ctx context.Context) error {

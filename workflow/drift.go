@@ -14,15 +14,16 @@ import (
 )
 
 // Drift compares the cluster, or the snapshot file, with the configuration, and returns the report of
-// `ballast drift`. If either cannot be read, the report has only the errors, and the result compared is
-// false.
+// `ballast drift`. The second result is false if the cluster or the configuration cannot be read. The report then
+// has only the errors.
 func Drift(ctx context.Context, o Options) (r *drift.Report, compared bool) {
 	ws := newWorkspace(o)
 	defer ws.close()
-	p, seen := planTargets(ctx, ws, extraReads{acls: true, onlyEdits: true})
+	p, seen := planTargets(ctx, ws, extraReads{acls: true, hidesFindings: true})
 	declared := ws.Loaded.Desired
 	if seen.snapshot != nil {
 		// Some requirements, such as fewer partitions, cause errors that would hide a topic's other differences.
+		// So plan again without them. If there are none, Comparable returns the same pointer.
 		relaxed := drift.Comparable(declared, seen.snapshot)
 		if relaxed != declared {
 			p = seen.plan(ctx, relaxed, plans.Scope{})

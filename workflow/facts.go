@@ -40,13 +40,14 @@ func (ws *workspace) newFactReader(t *trafficMeter, snap *state.Snapshot) *factR
 }
 
 // add reads the needed facts that were not asked for yet, and reports whether there were any. Failed reads go into
-// snap.Unread. The caller must check whether ctx has ended, which is the only error of these reads.
+// snap.Unread. The reads return an error only if ctx has ended. add ignores that error, so the caller must check ctx.
 func (r *factReader) add(ctx context.Context, snap *state.Snapshot, needs findings.Needs) (hasRead bool) {
 	if includes(needs.All(), diag.ACLs) && snap.Access == nil {
 		_ = r.client.AddAccess(ctx, snap)
 		hasRead = true
 	}
 	lacksFacts := func(t state.Topic) bool { return r.lacks(t.Name, needs.Of(t.Name)) }
+	// The reads cover all topics of a snapshot, so they get one with only the topics that lack facts.
 	part := &state.Snapshot{
 		Brokers:       snap.Brokers,
 		TakenAt:       snap.TakenAt,

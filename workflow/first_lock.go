@@ -17,10 +17,11 @@ const offsetsTopic = "__consumer_offsets"
 
 // includeOffsetsTopic takes the lock early if that may create offsetsTopic during a drain. If a draining broker gets
 // replicas of it, the method replaces the plan. The new plan is shown, checked and confirmed like the first one. A plan
-// with an expected digest stays as it is. The argument is the snapshot that the first plan was made from.
+// with an expected digest stays as it is. The snapshot is the one that the first plan was made from.
 func (r *applyRun) includeOffsetsTopic(ctx context.Context, before *state.Snapshot) error {
 	drains := slices.ContainsFunc(r.Plan.Brokers, func(b plans.Broker) bool { return b.Drains })
-	locksWithGroup := r.ws.topicLog != nil && r.rehearsal == nil
+	isJournalInKafka := r.ws.topicLog != nil
+	locksWithGroup := isJournalInKafka && r.rehearsal == nil
 	lockMayCreateTopic := locksWithGroup && before.Topic(offsetsTopic) == nil
 	mayReplacePlan := r.request.ExpectDigest == ""
 	if !drains || !lockMayCreateTopic || !mayReplacePlan {

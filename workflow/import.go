@@ -52,7 +52,8 @@ func Import(ctx context.Context, from Options, o importer.Options, written func(
 	if err := ws.checkImportedID(snap); err != nil {
 		return nil, err
 	}
-	inputs, whyHosted := ws.Options.Config, ""
+	inputs := ws.Options.Config
+	var whyHosted string
 	if isNew {
 		if whyHosted, err = ws.whyHosted(ctx, snap); err != nil {
 			return nil, err
@@ -62,7 +63,7 @@ func Import(ctx context.Context, from Options, o importer.Options, written func(
 		o.LocalJournal = !ws.canKeepJournal(ctx, o.NewCluster)
 		inputs.Cluster = o.NewCluster.Name
 	} else if !o.Update {
-		o.ClusterID = snap.ClusterID
+		o.ClusterID = snap.ClusterID // The importer adds it to the existing cluster block, if that has no id.
 	}
 	block := cmp.Or(o.NewCluster, &ws.Loaded.Desired.Cluster)
 	if err := ws.checkUnreadForImport(ctx, block.EffectiveSnapshot(snap)); err != nil {
@@ -87,7 +88,8 @@ func Import(ctx context.Context, from Options, o importer.Options, written func(
 		place := r.Loaded.Desired.Defaults.Source.Place()
 		ws.Options.Reporter.Notice(fmt.Sprintf(format, place, strings.Join(r.ChangedDefaults, ", ")))
 	}
-	result := &Imported{Result: r, SavedConnection: isNew && ws.Client != nil}
+	isFromLiveCluster := ws.Client != nil
+	result := &Imported{Result: r, SavedConnection: isNew && isFromLiveCluster}
 	if isNew && len(r.Loaded.Clusters) > 1 {
 		result.AddedCluster = inputs.Cluster
 	}
@@ -118,7 +120,8 @@ func (ws *workspace) reportSkipped(skipped []importer.Skipped) {
 	for _, group := range lists.GroupBy(skipped, func(s importer.Skipped) string { return s.Reason }) {
 		names := lists.Map(group, func(s importer.Skipped) string { return s.Topic })
 		list := phrase.List("%s", names)
-		if group[0].Glob != "" { // ballast has guessed from the names, so a person must be able to check each topic.
+		isGuessedFromNames := group[0].Glob != ""
+		if isGuessedFromNames { // A person must be able to check each guess, so the list is not shortened.
 			list = strings.Join(names, ", ")
 		}
 		count := phrase.Count(len(names), "topic")
@@ -154,12 +157,12 @@ func (ws *workspace) loadForImport(update bool) (isNew bool, err error) {
 	if err := refuseTeamFolder(dir); err != nil {
 		return false, err
 	}
-	exists := files.HasConfiguration(dir)
-	hasSource := ws.Options.Snapshot != "" || ws.Options.Connect.SpecifiesCluster()
+	hasFiles := files.HasConfiguration(dir)
+	flagsGiveSource := ws.Options.Snapshot != "" || ws.Options.Connect.SpecifiesCluster()
 	switch {
-	case update && !exists:
+	case update && !hasFiles:
 		return false, diag.Fail("No configuration to update in "+strconv.Quote(dir), "For a first import, leave out -update.")
-	case !hasSource && !exists:
+	case !flagsGiveSource && !hasFiles:
 		return false, diag.Fail("No cluster is configured", "To import one, use -bootstrap HOST:PORT.")
 	}
 	ws.setLoaded(config.Empty())
@@ -169,10 +172,10 @@ func (ws *workspace) loadForImport(update bool) (isNew bool, err error) {
 	switch {
 	case update, isDeclared, omitsLabel:
 		return false, ws.loadValid()
-	case len(labels) > 0 && !hasSource:
+	case len(labels) > 0 && !flagsGiveSource:
 		return false, diag.Fail("Unknown cluster "+strconv.Quote(name), "%sTo add this cluster, pass its address: %s",
 			phrase.DidYouMeanAs("%q", name, labels), ws.Suggest("import", "-bootstrap", "HOST:PORT"))
-	case len(labels) == 0 && exists: // There are files, but no cluster block.
+	case len(labels) == 0 && hasFiles: // The files have no cluster block.
 		err := ws.loadValidWithoutLabel()
 		switch {
 		case err != nil:
@@ -181,7 +184,7 @@ func (ws *workspace) loadForImport(update bool) (isNew bool, err error) {
 			return false, diag.Fail("The configuration does not say which cluster it is for",
 				"No file was changed. Add a block for the cluster that the files describe, and import again: "+
 					`cluster "NAME" { … }`)
-		case declaresSomething(ws.Loaded.Desired) || !hasSource:
+		case declaresSomething(ws.Loaded.Desired) || !flagsGiveSource:
 			return false, nil
 		}
 	}

@@ -52,11 +52,11 @@ func (ws *workspace) canKeepJournal(ctx context.Context, block *config.Cluster) 
 	if ws.Client == nil || block.Hosted {
 		return true
 	}
-	why := ws.Client.WhyNoGroups(ctx)
-	if why != "" {
-		ws.Options.Reporter.Notice(why + " Until then, only a local journal works on this cluster.")
+	whyNot := ws.Client.WhyNoGroups(ctx)
+	if whyNot != "" {
+		ws.Options.Reporter.Notice(whyNot + " Until then, only a local journal works on this cluster.")
 	}
-	return why == ""
+	return whyNot == ""
 }
 
 // readForInit returns the cluster's block and its state.

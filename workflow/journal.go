@@ -79,15 +79,16 @@ func (ws *workspace) setJournal(log journal.Log) {
 	if ws.Journal != nil {
 		ws.Journal.Close()
 	}
-	ws.topicLog, _ = log.(*kafka.Log)
+	ws.topicLog, _ = log.(*kafka.Log) // It is nil for a local file.
 	ws.Journal = journal.Open(log, ws.Client.ClusterID())
 	ws.Journal.LimitRestores(ws.declaredMinISR())
 }
 
 // declaredMinISR returns a function that looks up the declared min ISR of a topic. When the journal restores
-// a min ISR that was lowered temporarily, it never goes above the declared value. So a forged record cannot
-// stop producers. The function reads the cluster only for a topic that inherits its min ISR, and keeps the
-// result for later calls.
+// a min ISR that was lowered temporarily, it never goes above the declared value. Otherwise a forged record could
+// stop producers with a min ISR that is too high.
+//
+// The function reads the cluster only for a topic that inherits its min ISR, and keeps the result for later calls.
 func (ws *workspace) declaredMinISR() journal.DeclaredMinISR {
 	var inheritance *state.Inheritance
 	return func(ctx context.Context, topic string) (state.ConfigValue, bool) {
@@ -160,10 +161,10 @@ func (ws *workspace) adviseOnJournal(ctx context.Context, err error) error {
 			"An urgent apply can use -local-journal DIR, with a -target. %s", err, localJournalCaution)
 	}
 
-	var blocks []string
+	var deadBrokerBlocks []string
 	for _, id := range down {
 		if !ws.declarations().DeclaredBroker(id).Dead {
-			blocks = append(blocks, plans.ReplaceBroker(id).Declare)
+			deadBrokerBlocks = append(deadBrokerBlocks, plans.ReplaceBroker(id).Declare)
 		}
 	}
 	advice := "Start " + phrase.Brokers(down) + "."
@@ -173,14 +174,15 @@ func (ws *workspace) adviseOnJournal(ctx context.Context, err error) error {
 	}
 	return diag.WithRemedies(fmt.Errorf("%w. %s", err, advice), ws.withLocalJournal(diag.Remedy{
 		Purpose: "To rebuild their replicas instead",
-		Declare: strings.Join(blocks, "\n"),
+		Declare: strings.Join(deadBrokerBlocks, "\n"),
 		Command: phrase.ApplyBrokersCommand(down...),
 		Repairs: true,
 	}))
 }
 
-// downJournalBrokers returns the brokers that are down, and have a replica of the journal or of its lock. It returns
-// none if the cluster does not answer at once. isLost means that all replicas of the journal are down.
+// downJournalBrokers returns the brokers that are down, and have a replica of the journal or of __consumer_offsets.
+// The lock is a consumer group, so it needs __consumer_offsets. The list is empty if the cluster does not answer at
+// once. isLost means that all replicas of the journal are down.
 func (ws *workspace) downJournalBrokers(ctx context.Context) (down []state.BrokerID, isLost bool) {
 	ctx, cancel := context.WithTimeout(ctx, 3*time.Second)
 	defer cancel()

@@ -54,7 +54,7 @@ func (ws *workspace) needOnly(kinds ...string) {
 }
 
 // declarations returns the whole configuration if it can be evaluated, and otherwise the blocks that are already
-// loaded. It shows no errors. A command that has called needOnly uses the result to diagnose the cluster.
+// loaded. It reports no errors. A command that has called needOnly uses the result to diagnose the cluster.
 func (ws *workspace) declarations() *config.Desired {
 	isPartial := ws.Options.Config.Blocks != nil
 	if isPartial && ws.declared == nil {

@@ -41,19 +41,19 @@ func (r *applyRun) applyMerge(ctx context.Context) (Applied, error) {
 	}
 	r.Plan.Unmet = notes.Unmet(r.Plan)
 	options := apply.Options{Env: r.env(m.history.Head), Live: m.live, Began: began, Throttle: m.decision.Throttle}
-	result, refused := r.run(ctx, options)
-	unrecorded := m.recordResult(context.WithoutCancel(ctx), result, refused)
-	if refused != nil {
+	result, refusal := r.run(ctx, options)
+	recordErr := m.recordResult(context.WithoutCancel(ctx), result, refusal)
+	if refusal != nil {
 		// The cluster is unchanged, but the journal now has pending changes.
 		notStarted := apply.Result{Exit: apply.ExitRefused}
-		return Applied{Result: notStarted, Unapplied: refused, Notes: m.Notes, Unrecorded: unrecorded}, nil
+		return Applied{Result: notStarted, Unapplied: refusal, Notes: m.Notes, Unrecorded: recordErr}, nil
 	}
 	// The way to continue is -changed, so the result must not suggest -resume.
 	result.CanResume = false
-	if m.isRestReported {
+	if m.isPostponementReported {
 		result.Reason += ". An earlier job has reported that, so it does not fail this one"
 	}
-	return Applied{Result: result, Unapplied: m.unappliedError(result), Notes: m.Notes, Unrecorded: unrecorded}, nil
+	return Applied{Result: result, Unapplied: m.unappliedError(result), Notes: m.Notes, Unrecorded: recordErr}, nil
 }
 
 // lock takes the journal's lock for the run that applies the given commit, and returns the contents of the
@@ -65,7 +65,8 @@ func (r *applyRun) lock(ctx context.Context, commit string) (*journal.State, err
 	if ctx.Err() != nil {
 		return nil, diag.Interrupted()
 	}
-	isFirstLock := err == nil && r.ws.topicLog != nil && recorded.Last.At.IsZero()
+	isJournalInKafka := r.ws.topicLog != nil
+	isFirstLock := err == nil && isJournalInKafka && recorded.Last.At.IsZero()
 	if isFirstLock {
 		// Taking the lock may have created the offsets topic. The plan of a drain must include that topic's replicas.
 		r.ws.Client.AwaitAgreement(ctx, []string{offsetsTopic})
@@ -99,8 +100,8 @@ type mergeRun struct {
 	live *state.Snapshot
 	// isIdle means that the run has nothing to do. It then reads only the metadata.
 	isIdle bool
-	// isRestReported is true if the run has postponed changes, and earlier jobs have already reported all of them.
-	isRestReported bool
+	// isPostponementReported is true if the run has postponed changes, and earlier jobs have reported all of them.
+	isPostponementReported bool
 }
 
 // planMerge plans the merged changes that are not applied yet. It takes the lock first, because the previous
@@ -167,6 +168,7 @@ func (m *mergeRun) metadataIfIdle(ctx context.Context, base merge.Versions) *sta
 	if err != nil || recorded.Unfinished() || recorded.Outstanding() {
 		return nil
 	}
+	// Stale means that the open changes need another check, for example because another plan has written since.
 	if m.cursor.Stale || slices.ContainsFunc(m.cursor.Open, journal.OpenChange.IsPending) {
 		return nil
 	}
@@ -298,7 +300,7 @@ func (ws *workspace) saveCursor(ctx context.Context, name string, c journal.Curs
 
 // recordResult updates the pending changes in the journal after the run: it removes those that are applied,
 // and records why the others remain. Its arguments are the results of applyRun.run.
-func (m *mergeRun) recordResult(ctx context.Context, result apply.Result, refused error) error {
+func (m *mergeRun) recordResult(ctx context.Context, result apply.Result, refusal error) error {
 	if result.JournalLost {
 		// This run can no longer write to the journal. The next run checks the pending changes again.
 		return nil
@@ -309,12 +311,12 @@ func (m *mergeRun) recordResult(ctx context.Context, result apply.Result, refuse
 	}
 	cursor := recorded.Cursors()[m.name]
 	switch {
-	case refused != nil:
-		cursor = merge.Stopped(cursor, diag.FromError(refused, "").Summary)
+	case refusal != nil:
+		cursor = merge.Stopped(cursor, diag.FromError(refusal, "").Summary)
 	case result.Finished:
 		cursor = merge.Reopen(merge.Done(cursor), m.decision.Cursor.Open, result.Remainder)
 	case result.OnlyPostponed:
-		cursor, m.isRestReported = merge.Postponed(cursor, result.Deferred)
+		cursor, m.isPostponementReported = merge.Postponed(cursor, result.Deferred)
 	default:
 		cursor = merge.Stopped(cursor, "its run has stopped: "+result.Reason, result.Failed...)
 	}
@@ -340,7 +342,7 @@ func (r *applyRun) recordResumedMerge(ctx context.Context, result apply.Result) 
 // run is complete.
 func (m *mergeRun) unappliedError(result apply.Result) error {
 	own := m.Notes.Own()
-	if len(own) == 0 && (result.Finished || m.isRestReported) {
+	if len(own) == 0 && (result.Finished || m.isPostponementReported) {
 		return nil
 	}
 	var lines []string

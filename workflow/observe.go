@@ -29,7 +29,7 @@ type observation struct {
 	live *state.Snapshot
 	// client is nil if the snapshot comes from a file.
 	client *kafka.Client
-	// facts is nil if plans get no facts beyond those in the snapshot.
+	// facts reads what findings need beyond the snapshot, such as rates and groups. If it is nil, nothing more is read.
 	facts *factReader
 	// lacksJournal is true if apply would first create the topic of the journal.
 	lacksJournal bool
@@ -39,8 +39,8 @@ type observation struct {
 type extraReads struct {
 	acls   bool
 	values []*state.ValueKind
-	// onlyEdits means that the command does not show the findings of its plans, and needs no facts for them.
-	onlyEdits bool
+	// hidesFindings means that the command does not show the findings of its plans, and needs no facts for them.
+	hidesFindings bool
 }
 
 // savedSnapshot is the result of reading the file of -snapshot.
@@ -156,10 +156,10 @@ func (seen *observation) readLive(ctx context.Context, ws *workspace, t *traffic
 	}
 	seen.client, seen.live = ws.Client, snap
 	ws.noteJournalHealth(snap)
-	if journalErr == nil && !extra.onlyEdits {
+	if journalErr == nil && !extra.hidesFindings {
 		ws.readPauseAndLock(ctx)
 	}
-	if !extra.onlyEdits {
+	if !extra.hidesFindings {
 		seen.facts = ws.newFactReader(t, snap)
 	}
 	seen.options.Ours = recorded.OwnsMove
@@ -190,7 +190,7 @@ func (ws *workspace) addNeededParts(ctx context.Context, snap *state.Snapshot, e
 		return err
 	}
 	if len(leavingBrokers(d, nil)) > 0 {
-		ws.Client.AddVoters(ctx, snap)
+		ws.Client.AddVoters(ctx, snap) // A broker that leaves can still be a voter in the KRaft quorum.
 	}
 	return nil
 }
@@ -213,7 +213,8 @@ func (ws *workspace) readCluster(ctx context.Context, t *trafficMeter, o planner
 		return readRehearsal(ctx, ws.Client, file)
 	}
 	snap, err := t.read(ctx, ws.Client)
-	if err == nil && ws.Options.Traffic == "" && balancesTraffic(ws.Loaded.Desired, o) {
+	hasTrafficFlag := ws.Options.Traffic != ""
+	if err == nil && !hasTrafficFlag && balancesTraffic(ws.Loaded.Desired, o) {
 		err = t.addLastDay(ctx, ws.Client, snap)
 	}
 	return snap, err

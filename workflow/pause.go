@@ -9,7 +9,7 @@ import (
 )
 
 // WarnOfUnguardedDisks reads the cluster and its traffic. It warns of the disks
-// that could fill during a pause of the given length. It also warns if that is unknown.
+// that could fill during a pause of the given length. It also warns if it cannot check the disks.
 func (c *Cluster) WarnOfUnguardedDisks(ctx context.Context, length time.Duration) {
 	snap, err := c.traffic.read(ctx, c.Client)
 	if err != nil {

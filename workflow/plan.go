@@ -55,7 +55,7 @@ func (ws *workspace) nameCluster(planned *Planned) {
 // without consent.
 func planToApply(ctx context.Context, ws *workspace) Planned {
 	p, seen := planTargets(ctx, ws, extraReads{})
-	return seen.result(leaveOutTeams(ctx, seen, ws.Loaded.Desired, p, func(p *plans.Plan) []diag.Diagnostic {
+	errorsOrRefusals := func(p *plans.Plan) []diag.Diagnostic {
 		if !p.CanApply() {
 			return errorsOf(p)
 		}
@@ -63,7 +63,8 @@ func planToApply(ctx context.Context, ws *workspace) Planned {
 			return errs
 		}
 		return refusalByCluster(ctx, ws, seen.snapshot, p)
-	}))
+	}
+	return seen.result(leaveOutTeams(ctx, seen, ws.Loaded.Desired, p, errorsOrRefusals))
 }
 
 // Explain returns the reasons for the placement of one partition. It fails if the partition does not exist, or
@@ -108,33 +109,33 @@ func (seen observation) plan(ctx context.Context, d *config.Desired, scope plans
 	options.Scope = scope
 	p := planner.Make(d, seen.snapshot, options)
 	if seen.facts != nil {
-		hasRead := seen.facts.add(ctx, seen.snapshot, findings.NeedsOf(d, seen.snapshot, p))
-		if hasRead {
+		hasNewFacts := seen.facts.add(ctx, seen.snapshot, findings.NeedsOf(d, seen.snapshot, p))
+		if hasNewFacts {
 			if ctx.Err() != nil {
 				return unreadablePlan(options, diag.Interrupted())
 			}
 			p = planner.Make(d, seen.snapshot, options)
 		}
 	}
-	refused, noAnswer := seen.refusalsOf(ctx, p)
+	refused, validationErr := seen.refusalsOf(ctx, p)
 	// Some hosted clusters set topic configs that cannot be removed. Once the snapshot lists them, the plan
 	// keeps them.
 	if len(refused) > 0 {
 		hasFixedOverrides := seen.client.AddFixedOverrides(ctx, seen.snapshot)
 		if hasFixedOverrides {
 			p = planner.Make(d, seen.snapshot, options)
-			refused, noAnswer = seen.refusalsOf(ctx, p)
+			refused, validationErr = seen.refusalsOf(ctx, p)
 		}
 	}
-	var valuesUnanswered error
-	options.RefusedValues, valuesUnanswered = seen.valueRefusalsOf(ctx, p)
-	noAnswer = cmp.Or(noAnswer, valuesUnanswered)
+	var valueValidationErr error
+	options.RefusedValues, valueValidationErr = seen.valueRefusalsOf(ctx, p)
+	validationErr = cmp.Or(validationErr, valueValidationErr)
 	options.Refused = refused
 	if len(options.Refused) > 0 || len(options.RefusedValues) > 0 {
 		p = planner.Make(d, seen.snapshot, options)
 	}
-	if noAnswer != nil {
-		p.Diagnostics = append(p.Diagnostics, unreadWarnings(state.PartValidation, noAnswer)...)
+	if validationErr != nil {
+		p.Diagnostics = append(p.Diagnostics, unreadWarnings(state.PartValidation, validationErr)...)
 	}
 	return p
 }

@@ -19,7 +19,7 @@ import (
 func Snapshot(ctx context.Context, o Options) (*state.Snapshot, error) {
 	ws := newWorkspace(o)
 	defer ws.close()
-	ws.needOnly()
+	ws.needOnly() // Without arguments, only the cluster and journal blocks are needed.
 	snap, err := ws.takeSnapshot(ctx)
 	if err == nil {
 		err = controllerError(snap.Unread...)
@@ -63,7 +63,7 @@ func Topics(ctx context.Context, o Options, filter topics.Options) (*topics.Repo
 func SavedStatus(ctx context.Context, o Options) (*status.Report, error) {
 	ws := newWorkspace(o)
 	defer ws.close()
-	ws.needOnly()
+	ws.needOnly() // Without arguments, only the cluster and journal blocks are needed.
 	snap, err := ws.readWithUsers(ctx)
 	if err != nil {
 		return nil, err

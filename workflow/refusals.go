@@ -90,7 +90,7 @@ func refusalAdvice(change *plans.Change, onlyAssignmentRefused bool) (string, []
 	}
 	advice := "Correct the topic's block so that Kafka accepts it."
 	for _, k := range change.Config {
-		if k.Step().After == nil {
+		if removesOverride := k.Step().After == nil; removesOverride {
 			return advice, []diag.Remedy{{
 				Purpose: "To keep an override that the cluster sets itself",
 				In:      "its block",
@@ -122,7 +122,7 @@ func trialOf(p *plans.Plan) (trial kafka.Trial) {
 // newReplicaLists returns the replica list of each partition that a change adds.
 func newReplicaLists(change *plans.Change) (lists [][]state.BrokerID) {
 	for _, a := range change.Assignments {
-		if len(a.Before) == 0 {
+		if isNewPartition := len(a.Before) == 0; isNewPartition {
 			lists = append(lists, a.After)
 		}
 	}
@@ -153,8 +153,8 @@ func refusalByCluster(ctx context.Context, ws *workspace, snap *state.Snapshot, 
 	return asDiagnostics(apply.CheckCluster(ctx, o, snap))
 }
 
-// asDiagnostics converts an apply.Refusal into a plan's diagnostic, and returns nil for any other error. Unlike
-// the error, it does not say that nothing was written, because other parts of the plan can still be applied.
+// asDiagnostics converts an apply.Refusal into a plan's diagnostic, and returns nil for any other error. The
+// refusal says that nothing was written. The diagnostic does not, since other parts of the plan can still be applied.
 func asDiagnostics(err error) []diag.Diagnostic {
 	refusal, ok := errors.AsType[*apply.Refusal](err)
 	if !ok {

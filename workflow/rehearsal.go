@@ -55,7 +55,7 @@ func (r *applyRun) startRehearsal() error {
 		debug.SetGCPercent(300)
 	}
 	clock := sandbox.NewScaled(speed)
-	if speed == 0 {
+	if asFastAsPossible := speed == 0; asFastAsPossible {
 		clock = sandbox.NewVirtual(time.Now())
 	}
 	options := sandbox.Options{Listen: "127.0.0.1:0", Snapshot: snap, Clock: clock, Link: r.request.Link}
@@ -79,7 +79,9 @@ func (r *applyRun) prepareRehearsal() {
 	rate := cmp.Or(r.ws.Options.Throttle, &limits.Throttle).BytesPerSecond
 	if limits.ThrottleSide == config.FollowerSide {
 		// Only receivers are throttled, so one leader can send at this rate to several of them.
-		rate *= int64(min(limits.MaxMovesPerBroker, len(r.rehearsal.box.Bootstrap())))
+		brokers := len(r.rehearsal.box.Bootstrap())
+		receiversPerLeader := min(limits.MaxMovesPerBroker, brokers)
+		rate *= int64(receiversPerLeader)
 	}
 	speeds := "links of " + phrase.Bytes(r.request.Link) + "/s"
 	if r.request.Link == 0 {

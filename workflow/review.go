@@ -45,6 +45,8 @@ type review struct {
 	ws      *workspace
 	history *git.History
 	options planner.Options
+	// request has the versions to compare. Target is the commit of the base branch, and can have errors. Base is
+	// what Head is compared with: Target, with the last applied commits standing in for its unusable parts.
 	request merge.PullRequest
 }
 
@@ -74,7 +76,7 @@ func (r *review) plan(ctx context.Context, base string) (Planned, error) {
 	if isBaseBroken {
 		// A CI job on the base branch takes the snapshots, and can fail while that branch has errors. Accept an old
 		// snapshot, so that a pull request can fix the branch.
-		r.ws.Options.MaxSnapshotAge = 0
+		r.ws.Options.MaxSnapshotAge = 0 // 0 means no limit.
 	}
 	r.checkClusterID(commit)
 	if r.awaitsFirstSnapshot() {
@@ -142,20 +144,21 @@ func (r *review) resolve(ctx context.Context, base string) (string, error) {
 	return common, err
 }
 
-// awaitsFirstSnapshot reports whether the file of -snapshot is missing, and the base branch could not have produced
+// awaitsFirstSnapshot reports whether the file of -snapshot is unusable, and the base branch could not have produced
 // it: the base has errors, or does not declare this cluster. The review then goes on without the cluster's state.
 func (r *review) awaitsFirstSnapshot() bool {
 	base := r.request.Target
 	isBroken := len(merge.SharedErrors(base.Loaded)) > 0
 	cannotTakeSnapshots := isBroken || base.IsEmpty() || base.Desired.Cluster.Name != r.ws.Loaded.Desired.Cluster.Name
-	return cannotTakeSnapshots && r.isSnapshotMissing()
+	return cannotTakeSnapshots && r.isSnapshotUnusable()
 }
 
-// isSnapshotMissing reports whether -snapshot names a file that does not exist, or that has another cluster id.
-func (r *review) isSnapshotMissing() bool {
+// isSnapshotUnusable reports whether -snapshot names a file that does not exist, or that has another cluster id.
+func (r *review) isSnapshotUnusable() bool {
 	_, err := os.Stat(r.ws.Options.Snapshot)
-	isUnusable := errors.Is(err, fs.ErrNotExist) || errors.Is(r.ws.saved.err, errOtherCluster)
-	return r.ws.Options.Snapshot != "" && isUnusable
+	isMissing := errors.Is(err, fs.ErrNotExist)
+	isOfOtherCluster := errors.Is(r.ws.saved.err, errOtherCluster)
+	return r.ws.Options.Snapshot != "" && (isMissing || isOfOtherCluster)
 }
 
 var errOtherCluster = errors.New("the snapshot has another cluster id")
@@ -164,11 +167,11 @@ var errOtherCluster = errors.New("the snapshot has another cluster id")
 // discards a snapshot that has another id, since no job can take a new snapshot until the cluster block is right.
 func (r *review) checkClusterID(baseCommit string) {
 	base, snap, head := r.request.Target, r.ws.saved.snapshot, r.ws.Loaded.Desired
-	own := head.Identity()
-	if own.ID == "" {
+	declared := head.Identity()
+	if declared.ID == "" {
 		return
 	}
-	snapshotFits := snap != nil && (snap.ClusterID == own.ID || snap.ClusterID == "")
+	snapshotFits := snap != nil && (snap.ClusterID == declared.ID || snap.ClusterID == "")
 	if snapshotFits {
 		return
 	}
@@ -177,7 +180,7 @@ func (r *review) checkClusterID(baseCommit string) {
 	}
 	isBaseReadable := base.Desired != nil
 	// If the base has a block with this label, but is empty for this cluster, that block has another cluster_id.
-	replacesCluster := isBaseReadable && base.IsEmpty() && slices.Contains(base.Clusters, own.Label)
+	replacesCluster := isBaseReadable && base.IsEmpty() && slices.Contains(base.Clusters, declared.Label)
 	baseLacksID := isBaseReadable && !base.IsEmpty() && base.Desired.Identity().ID == ""
 	switch {
 	case replacesCluster:
@@ -208,12 +211,12 @@ func (r *review) planAfterFailedRead(ctx context.Context, failure error) (Planne
 			"%s. %s\nFix that before you merge, or the first job fails.", cause.Summary, cause.Detail)
 		return r.planWithoutCluster(ctx)
 	}
-	if r.isSnapshotMissing() || code == "snapshot_too_old" || code == codeUnreachable {
+	if r.isSnapshotUnusable() || code == "snapshot_too_old" || code == codeUnreachable {
 		if planned, err := r.planWithoutCluster(ctx); err != nil || r.changesNothing(planned.Plan) {
 			return planned, err
 		}
 	}
-	if r.isSnapshotMissing() {
+	if r.isSnapshotUnusable() {
 		failure = diag.FailAt(diag.Source{}, "snapshot_unreadable", "This review needs a snapshot of the cluster",
 			"The -snapshot file does not exist, or comes from another cluster. "+
 				"It may have expired, or its upload may have failed.\n"+newSnapshotAdvice)
@@ -227,6 +230,7 @@ func (r *review) addsConfiguration(ctx context.Context) bool {
 	if len(merge.SharedErrors(base.Loaded)) > 0 || !base.IsEmpty() {
 		return false
 	}
+	// Find returns another directory if the pull request has only moved the configuration.
 	dir, err := r.history.Find(ctx, base.Commit, "")
 	return err == nil && dir == base.Dir
 }
@@ -300,6 +304,7 @@ func (r *review) readBase(ctx context.Context, lastApplied []state.AppliedCommit
 	if len(lastApplied) > 0 {
 		lastDir = lastApplied[0].Dir
 	}
+	// first is the version that ReadBase tries before the last applied commits. It becomes nil if it is unusable.
 	first := r.request.Target
 	dir, err := r.history.Find(ctx, first.Commit, lastDir)
 	if err == nil && dir != first.Dir {

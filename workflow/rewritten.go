@@ -19,11 +19,11 @@ import (
 func (m *mergeRun) continueInOtherHistory(ctx context.Context, c journal.Cursor, why error) (journal.Cursor, error) {
 	h := m.history
 	isOtherRepository := c.FirstCommit != "" && h.CheckAncestor(ctx, c.FirstCommit) != nil
-	isInPlace := !isOtherRepository && c.Dir == h.Dir
+	isSameRepoAndDir := !isOtherRepository && c.Dir == h.Dir
 	if m.options.Since != "" {
 		// In another repository or directory, only a commit with the same files shows that the cursor belongs here.
 		moved, hasSameFiles, err := m.moveCursor(ctx, c)
-		if err != nil || hasSameFiles || isInPlace {
+		if err != nil || hasSameFiles || isSameRepoAndDir {
 			return moved, err
 		}
 	}
@@ -36,7 +36,8 @@ func (m *mergeRun) continueInOtherHistory(ctx context.Context, c journal.Cursor,
 			"Nothing was applied, because %v. If this is a rerun of an old job, you can ignore this error.\n%s",
 			why, advice)
 	}
-	sameFiles := byTree[c.Trees[c.Commit]] // This commit of the head's history has the files that were applied last.
+	// sameFiles is the commit in the head's history that has the files that were applied last, or "".
+	sameFiles := byTree[c.Trees[c.Commit]]
 	lastShared := m.lastSharedCommit(ctx, c)
 	isOldJob := lastShared == h.Head
 	// sameFiles must not be older than lastShared. Suppose that jobs have applied A, B and a revert of B, and a force
@@ -48,7 +49,7 @@ func (m *mergeRun) continueInOtherHistory(ctx context.Context, c journal.Cursor,
 			"continue from the commit that has the same files:\n  " + m.suggestSince(sameFiles))
 	case isOtherRepository:
 		return c, m.labelIsTaken(fmt.Sprintf("another repository, whose first commit is %.12s", c.FirstCommit))
-	case !isInPlace && !h.IsOlderThan(ctx, c.Commit):
+	case !isSameRepoAndDir && !h.IsOlderThan(ctx, c.Commit): // An older head may predate a move of the directory.
 		return c, m.labelIsTaken("the directory " + phrase.Quote(c.Dir))
 	case lastShared != "":
 		return c, stop("After a force push, continue from the last applied commit that is left. " +

@@ -69,7 +69,8 @@ func (ws *workspace) fitToJournal(r diag.Remedy) diag.Remedy {
 	if !needsJournal || ws.Journal == nil || slices.Contains(r.Command, "-local-journal") {
 		return r
 	}
-	isDown := ws.topicLog != nil && ws.isJournalDown
+	isJournalInCluster := ws.topicLog != nil
+	isDown := isJournalInCluster && ws.isJournalDown
 	isLocked := waitsForLock && ws.Journal.WasHeldByAnother()
 	isPaused := name == "apply" && ws.Journal.PauseAt(time.Now()) != nil
 	needsNoEdit := r.Declare == ""
@@ -135,7 +136,7 @@ func (ws *workspace) fitToUnfinishedPlan(r diag.Remedy) diag.Remedy {
 	}
 	p, d := ws.lastUnfinishedPlan(), ws.declarations()
 	if p == nil || len(d.Files) == 0 {
-		return r
+		return r // There is nothing to compare.
 	}
 	dead := deadBrokersInTheWay(d, p)
 	if isResume && len(dead) > 0 {
@@ -169,16 +170,18 @@ func isWithdrawn(d *config.Desired, p *plans.Plan) bool {
 		}
 		if id, isBroker := address.Broker(); isBroker {
 			b := d.DeclaredBroker(id)
-			asksForOtherWork := b.NoLeaders || b.Leads || b.Undrain || len(b.LogDirs) > 0
-			asksToEmpty := b.Drain || b.Dead
-			// If the broker's block asks for no other work, the plan's work must have come from a drain or a rebuild.
-			planEmpties := !asksForOtherWork || slices.Contains(p.Drains(), address)
-			if planEmpties && !asksToEmpty {
+			if asksToEmpty := b.Drain || b.Dead; asksToEmpty {
+				continue
+			}
+			// The block does not ask for a drain. So a planned drain is withdrawn, even if the block asks for other work.
+			asksForWork := b.NoLeaders || b.Leads || b.Undrain || len(b.LogDirs) > 0
+			if !asksForWork || slices.Contains(p.Drains(), address) {
 				return true
 			}
 		}
 	}
-	return planner.Undeclared(d, p) != ""
+	firstUndeclaredChange := planner.Undeclared(d, p)
+	return firstUndeclaredChange != ""
 }
 
 // deadBrokersInTheWay returns the dead brokers that block a plan. A move waits if it keeps a replica on one of them.

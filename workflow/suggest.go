@@ -66,7 +66,8 @@ func (in Invocation) inheritedFlags(command string) (words []string) {
 	inherit("cluster", o.Config.Cluster)
 	// After a rehearsal, a suggested apply is a rehearsal, too, and a suggested plan reads the same snapshot.
 	snapshot := cmp.Or(o.Snapshot, o.Sandbox)
-	if canInherit("sandbox", o.Sandbox) || canInherit("snapshot", snapshot) {
+	staysOffline := canInherit("sandbox", o.Sandbox) || canInherit("snapshot", snapshot)
+	if staysOffline {
 		inherit("sandbox", o.Sandbox)
 		inherit("snapshot", snapshot)
 	} else {

@@ -52,8 +52,8 @@ func attributeErrors(ctx context.Context, seen observation, d *config.Desired, p
 		return
 	}
 	s := &teamFilter{seen: seen, desired: d, objections: errorsOf}
-	rest := s.separate(ctx, p) // This collects the teams' errors in s.errors.
-	if rest != nil {
+	onlyTeamsAtFault := s.separate(ctx, p) != nil // This collects the teams' errors in s.errors.
+	if onlyTeamsAtFault {
 		warnings := slices.DeleteFunc(p.Diagnostics, diag.IsError)
 		p.Diagnostics = slices.Concat(s.errors, warnings)
 	}
@@ -64,7 +64,7 @@ func errorsOf(p *plans.Plan) []diag.Diagnostic { return lists.Filter(p.Diagnosti
 
 // teamFilter finds the teams that must be left out so that the rest of a plan can be applied.
 type teamFilter struct {
-	// seen is a copy of the observation, so the filter can change its options.
+	// seen has the snapshot and the options to plan with. It is a copy, so the filter can change the options.
 	seen       observation
 	desired    *config.Desired
 	objections objectionsFunc
@@ -137,12 +137,12 @@ func (s *teamFilter) workByTeam(p *plans.Plan) map[string][]plans.Address {
 // errorsAlone returns the errors of the teams whose changes fail even if they are planned alone. If changes
 // fail only in combination with those of other teams or with a drain, no team is responsible.
 func (s *teamFilter) errorsAlone(ctx context.Context, work map[string][]plans.Address) (all []diag.Diagnostic) {
-	try := func(teams []string) ([]diag.Diagnostic, bool) {
+	try := func(teams []string) (errs []diag.Diagnostic, failed bool) {
 		var addresses []plans.Address
 		for _, team := range teams {
 			addresses = append(addresses, work[team]...)
 		}
-		errs := s.objections(s.planOnly(ctx, addresses))
+		errs = s.objections(s.planOnly(ctx, addresses))
 		return errs, len(errs) > 0
 	}
 	for team, errs := range merge.TeamsAtFault(slices.Sorted(maps.Keys(work)), try) {

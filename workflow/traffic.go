@@ -33,8 +33,8 @@ const (
 	// dayRatesLifetime is how long the mean rates of the last day are cached, for commands that read a
 	// cluster repeatedly.
 	dayRatesLifetime = 5 * time.Minute
-	// currentRatesLifetime replaces dayRatesLifetime while a disk is low on space.
-	currentRatesLifetime = 30 * time.Second
+	// lowSpaceRatesLifetime replaces dayRatesLifetime while a disk is low on space.
+	lowSpaceRatesLifetime = 30 * time.Second
 )
 
 // trafficMeter adds the rates of producers and consumers to the snapshots of one cluster.
@@ -52,8 +52,8 @@ type trafficMeter struct {
 
 	// earlier is the reading at the start of the window.
 	earlier *state.Snapshot
-	// next is a newer reading. Once it is one window old, it replaces the field earlier.
-	next *state.Snapshot
+	// nextEarlier is a newer reading. Once it is one window old, it replaces the field earlier.
+	nextEarlier *state.Snapshot
 	// samples has readings of the compacted topics from the start of the first window.
 	samples *state.Samples
 }
@@ -110,7 +110,7 @@ func (t *trafficMeter) read(ctx context.Context, client *kafka.Client) (*state.S
 func (t *trafficMeter) addLastDay(ctx context.Context, client *kafka.Client, snap *state.Snapshot) error {
 	lifetime := dayRatesLifetime
 	if len(snap.BrokersLowOnSpace()) > 0 {
-		lifetime = currentRatesLifetime
+		lifetime = lowSpaceRatesLifetime
 	}
 	if t.dayRates != nil && snap.TakenAt.Sub(t.dayRates.TakenAt) < lifetime {
 		snap.CopyTraffic(t.dayRates)
@@ -133,14 +133,15 @@ func (t *trafficMeter) measureLastDay(
 	if withGroups {
 		addOffsets = client.AddOffsets
 	}
-	// The lookup by time comes before the offsets. Otherwise a log that is purged between the two reads would
-	// seem to have older records than it has.
+	// Look up the first records of the day before reading the offsets. Otherwise a log that is purged between
+	// the two reads would seem to have older records than it has.
 	day := client.FirstRecords(ctx, snap, snap.DayQueries(time.Now()))
 	if err := addOffsets(ctx, snap); err != nil {
 		return err
 	}
 	recent := client.FirstRecords(ctx, snap, snap.RecentQueries(day))
-	snap.MeasureLastDay(day, recent, t.sample(ctx, client, snap, snap.DaySampleQueries(day)))
+	samples := t.sample(ctx, client, snap, snap.DaySampleQueries(day))
+	snap.MeasureLastDay(day, recent, samples)
 	return ctx.Err()
 }
 
@@ -195,11 +196,11 @@ func (t *trafficMeter) readWindow(ctx context.Context, client *kafka.Client) (*s
 		return nil, err
 	}
 	switch {
-	case t.next == nil:
-		t.next = snap
-	case snap.TakenAt.Sub(t.next.TakenAt) >= t.window:
-		t.earlier = t.next
-		t.next = snap
+	case t.nextEarlier == nil:
+		t.nextEarlier = snap
+	case snap.TakenAt.Sub(t.nextEarlier.TakenAt) >= t.window:
+		t.earlier = t.nextEarlier
+		t.nextEarlier = snap
 	}
 	snap.MeasureTraffic(t.earlier, t.samples)
 	return snap, nil

@@ -26,16 +26,17 @@ import (
 // readSkipped evaluates the commits between the base and the head that change the configuration. The job holds the
 // lock meanwhile, so it fails at once if pause or cancel asks for that lock.
 func readSkipped(ctx context.Context, h *git.History, j *journal.Journal, base merge.Versions) (merge.Skipped, error) {
-	merged, err := h.MergedSince(ctx, base[0].Commit, base[0].Dir, h.Dir)
+	latestBase := base[0] // The other versions are older, and only fill in for parts with errors.
+	merged, err := h.MergedSince(ctx, latestBase.Commit, latestBase.Dir, h.Dir)
 	if err != nil || len(merged) <= 1 {
 		return merge.Skipped{}, err
 	}
-	// The last of these commits has the files of the head.
+	// The last of these commits has the files of the head, so it is not a skipped one.
 	commits := lists.Map(merged[:len(merged)-1], func(m git.Merged) state.AppliedCommit {
-		return state.AppliedCommit{Commit: m.Commit, Dir: base[0].Dir}
+		return state.AppliedCommit{Commit: m.Commit, Dir: latestBase.Dir}
 	})
 	read := func(commit, dir string, only config.Part) (v *merge.Version, err error) {
-		if dir != h.Dir {
+		if configHasMoved := dir != h.Dir; configHasMoved {
 			if dir, err = h.Find(ctx, commit, dir); err != nil {
 				return nil, err
 			}
@@ -60,8 +61,9 @@ func readSkipped(ctx context.Context, h *git.History, j *journal.Journal, base m
 	return skipped, cmp.Or(err, context.Cause(reading))
 }
 
-// assessOpenChanges judges the cursor's open changes, and those of the commits that the checkout has after the last
-// applied one. It fails if git cannot confirm them.
+// assessOpenChanges finds the state of each open change, which is a change that is merged but not yet applied. The
+// cursor lists those up to the last applied commit. Later commits of the checkout can add more.
+// assessOpenChanges fails if git cannot confirm the changes.
 func (ws *workspace) assessOpenChanges(
 	ctx context.Context, cursor journal.Cursor, seen observation,
 ) ([]merge.Open, error) {
@@ -139,7 +141,8 @@ func (ws *workspace) checkoutApartFrom(ctx context.Context, applied string) (*gi
 //   - a shallow clone, because its history is incomplete
 //   - a plan that targets only brokers, because it changes no team's settings, and can be urgent
 func (r *applyRun) checkCheckout(ctx context.Context, isAttended bool) error {
-	if r.rehearsal != nil || r.request.Changed || r.ws.Journal == nil {
+	appliesMerges := r.request.Changed
+	if r.rehearsal != nil || appliesMerges || r.ws.Journal == nil {
 		return nil
 	}
 	cursor := r.ws.cursorIn(ctx, r.ws.Journal.LastRead())

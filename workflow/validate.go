@@ -53,7 +53,7 @@ func Validate(options Options) Validation {
 	return v
 }
 
-// check collects the problems of one load, or of one load per cluster.
+// check collects the problems of one load, or of one load per cluster in the order of v.Loaded.Clusters.
 func (v *Validation) check(loads []*config.Loaded) {
 	var found diag.Set
 	// clustersOf maps the key of a diagnostic to the clusters that have it.
@@ -80,7 +80,8 @@ func (v *Validation) check(loads []*config.Loaded) {
 	}
 }
 
-// checkTeamIsDeclared keeps a folder that was not read from counting as valid.
+// checkTeamIsDeclared adds an error if v.Team has no team block. The team's folder is then never read, so it would
+// seem valid whatever it contains.
 func (v *Validation) checkTeamIsDeclared() {
 	hasTeam := func(d *config.Desired) bool { return declaresTeam(d, v.Team) }
 	if v.Team == "" || len(v.Declared) == 0 || slices.ContainsFunc(v.Declared, hasTeam) {
@@ -102,7 +103,8 @@ func topFolderOf(dir string) (top, team string) {
 	if info, err := os.Stat(dir); err != nil || !info.IsDir() {
 		return dir, ""
 	}
-	// Walk up from dir, and test whether each folder is TOP/teams/TEAM. top is built from dir, so it can be relative.
+	// Walk up from dir, and test whether each folder is TOP/teams/TEAM.
+	// top stays two levels above folder. It is built from dir, so that a relative dir gives a relative result.
 	top = filepath.Join(dir, "..", "..")
 	for folder != filepath.Dir(folder) {
 		team = filepath.Base(folder)

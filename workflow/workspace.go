@@ -99,14 +99,16 @@ func (ws *workspace) connect(ctx context.Context) error {
 
 // dial connects to the cluster of the loaded configuration, or to that of a rehearsal.
 func (ws *workspace) dial(ctx context.Context) (err error) {
-	if ws.Options.Sandbox != "" && !ws.Options.Connect.Embedded {
+	asksForRehearsal := ws.Options.Sandbox != ""
+	hasSandbox := ws.Options.Connect.Embedded
+	if asksForRehearsal && !hasSandbox {
 		return diag.Fail("Only apply can rehearse", "Leave out -sandbox. To read the same file, use -snapshot.")
 	}
 	if err := ws.checkLabel("snapshot", ws.rehearsedCluster); err != nil {
 		return err
 	}
 	ws.Client, err = dial(ctx, ws.Options.Connect, ws.Loaded.Desired)
-	if err == nil && !ws.Options.Connect.Embedded {
+	if err == nil && !hasSandbox {
 		ws.Client.LimitWaitForController(controllerTimeout)
 	}
 	return err
@@ -168,7 +170,7 @@ func (ws *workspace) takeSnapshot(ctx context.Context) (*state.Snapshot, error) 
 	if err != nil {
 		return nil, ReadError(ctx, err)
 	}
-	if !traffic.isOn { // Otherwise the meter has read the offsets.
+	if !traffic.isOn { // Measuring the traffic already reads the offsets.
 		if err := ws.Client.AddOffsets(ctx, snap); err != nil {
 			return nil, ReadError(ctx, err)
 		}
@@ -182,7 +184,7 @@ func (ws *workspace) takeSnapshot(ctx context.Context) (*state.Snapshot, error) 
 }
 
 // addUsersAndValues adds the members of groups and the ACLs to a snapshot. If the cluster has a controller, it also
-// adds the plain values and the fixed overrides.
+// adds plain values such as quotas, and the topic overrides that a hosted cluster lets nobody remove.
 func (ws *workspace) addUsersAndValues(ctx context.Context, snap *state.Snapshot) error {
 	if err := ws.Client.AddMembers(ctx, snap); err != nil {
 		return err

@@ -92,7 +92,8 @@ func (o Output) Check(file string) error {
 				"The file was not changed. Use another name, or remove the file first.")
 		}
 	}
-	f, err := os.CreateTemp(filepath.Dir(file), ".ballast-") // Write starts with a temporary file in the same directory.
+	// Write needs a temporary file in the same directory, so test that one can be created.
+	f, err := os.CreateTemp(filepath.Dir(file), ".ballast-")
 	if err != nil {
 		return o.cannotWrite(file, err)
 	}

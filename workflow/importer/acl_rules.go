@@ -78,21 +78,25 @@ func (r aclRule) attributes() []edit {
 // similarity counts the resources, operations and hosts that a block shares with the rule. The block must
 // have only literals. The result is 0 if the block has another type, or shares no resource.
 func (r aclRule) similarity(b *hclsyntax.Block) int {
-	shared := func(name string, list int) (count int) {
-		if a := b.Body.Attributes[name]; a != nil {
+	shared := func(attribute string, ofRule []string) (count int) {
+		if a := b.Body.Attributes[attribute]; a != nil {
 			value, _ := a.Expr.Value(nil)
 			for _, v := range cty.DeepValues(value) {
-				if slices.ContainsFunc(stringList(r.lists[list]).AsValueSlice(), v.RawEquals) {
+				if slices.ContainsFunc(stringList(ofRule).AsValueSlice(), v.RawEquals) {
 					count++
 				}
 			}
 		}
 		return count
 	}
-	if b.Type != r.blockType() || shared("resources", resources) == 0 {
+	if b.Type != r.blockType() {
 		return 0
 	}
-	return shared("resources", resources) + shared("operations", operations) + shared("hosts", hosts)
+	sharedResources := shared("resources", r.lists[resources])
+	if sharedResources == 0 {
+		return 0
+	}
+	return sharedResources + shared("operations", r.lists[operations]) + shared("hosts", r.lists[hosts])
 }
 
 // writeRules adds allow and deny blocks to a body.
@@ -112,7 +116,7 @@ func writeRules(body *hclwrite.Body, rules []aclRule) {
 func joinRules(rules []aclRule, list int) (joined []aclRule) {
 	index := map[string]int{}
 	for _, r := range rules {
-		rest := r
+		rest := r // The field lists is an array, so this copies it.
 		rest.lists[list] = nil
 		key := fmt.Sprintf("%t %q %q", rest.deny, rest.pattern, rest.lists)
 		if i, exists := index[key]; exists {
@@ -133,7 +137,8 @@ const (
 )
 
 // applyRules carries out an edit of allow and deny blocks for applyTo. To replace blocks, it turns each one into
-// the most similar new rule, so that its comments keep their places. It refuses to replace expressions.
+// the most similar new rule, so that its comments keep their places. If any attribute of such a block is an
+// expression, applyRules refuses the edit. It then returns the block's "resources" attribute as the obstacle.
 func (e edit) applyRules(text string, block *hclsyntax.Block) (edited string, obstacle *hclsyntax.Attribute) {
 	rules := rulesOf(e.rules)
 	if e.path == addedRules {

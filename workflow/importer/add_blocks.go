@@ -55,7 +55,7 @@ func (im *importer) topicBlocks() (added []newBlock) {
 	d := im.desired()
 	topics, skipped := im.undeclaredTopics()
 	globs := lists.Map(skipped, func(s Skipped) string { return s.Glob })
-	expected := without(lists.SortedUnique(globs), "")
+	expected := without(lists.SortedUnique(globs), "") // Only the topics of applications have a glob.
 	hasUnmanagedBlock := d.Unmanaged.Source.File != ""
 	switch {
 	case len(expected) > 0 && !hasUnmanagedBlock:
@@ -82,7 +82,8 @@ func (im *importer) warnOfLateTeams() {
 	teams, files := map[string]bool{}, map[string]bool{}
 	for _, t := range d.Topics {
 		team := d.TeamOf(t.Name)
-		if team == "" || im.created[t.Source.File] {
+		isInNewFile := im.created[t.Source.File]
+		if team == "" || isInNewFile {
 			continue
 		}
 		isOldTeamFile := func(file string) bool { return strings.HasPrefix(file, folderOf(team)) && !im.created[file] }
@@ -113,7 +114,7 @@ func (im *importer) warnOfLateTeams() {
 
 // undeclaredTopics returns the topics to import, sorted by name, and the topics that it skips. It recognizes
 // an application's topics only by name, because ACLs do not show who creates a topic. A topic is imported
-// anyway if Options.Topics has its exact name.
+// anyway if Options.Internal is set, or if Options.Topics has its exact name.
 func (im *importer) undeclaredTopics() (topics []*importedTopic, skipped []Skipped) {
 	d, s, o := im.desired(), im.snapshot, im.options
 	describe := im.topicDescriber()
@@ -127,8 +128,9 @@ func (im *importer) undeclaredTopics() (topics []*importedTopic, skipped []Skipp
 		if t.Name == config.DefaultJournalTopic {
 			manager = findings.Manager{Name: "ballast", Glob: t.Name}
 		}
+		importsAnyway := o.Internal || slices.Contains(o.Topics, t.Name)
 		switch {
-		case o.Internal || slices.Contains(o.Topics, t.Name):
+		case importsAnyway:
 			topics = append(topics, describe(t))
 		case t.Internal || specialtopics.IsKafkasOwn(t.Name):
 			skipped = append(skipped, Skipped{Topic: t.Name, Reason: "internal to Kafka"})

@@ -50,9 +50,12 @@ func (im *importer) declarations(d *config.Desired) []declaration {
 func (im *importer) addCluster(c config.Cluster) {
 	existing := im.loaded.Clusters
 	added := []newBlock{clusterBlock(c, im.snapshot)}
-	if len(existing) == 0 {
+	isFirstCluster := len(existing) == 0
+	isSecondCluster := len(existing) == 1
+	if isFirstCluster {
 		im.loaded = im.load("", allowContradictions)
-		if im.desired().Journal.Source.File == "" && !im.options.LocalJournal {
+		hasJournalBlock := im.desired().Journal.Source.File != ""
+		if !hasJournalBlock && !im.options.LocalJournal {
 			added = append(added, journalBlock())
 		}
 	} else {
@@ -63,11 +66,11 @@ func (im *importer) addCluster(c config.Cluster) {
 	}
 	edited := map[*block]string{}
 	for _, b := range im.blocks() {
-		// With several clusters, the blocks that need the attribute have it already.
-		nowNeedsClusters := schema.NeedsClusters(b.Type) && len(existing) == 1
+		// Some types of blocks require the clusters attribute as soon as there are two clusters.
+		nowNeedsClusters := schema.NeedsClusters(b.Type) && isSecondCluster
 		couldHarm := b.Type == "balance" || nowNeedsClusters
 		isForAllClusters := b.Body.Attributes["clusters"] == nil
-		if len(existing) > 0 && couldHarm && isForAllClusters {
+		if !isFirstCluster && couldHarm && isForAllClusters {
 			edited[b] = im.editedText(b, []edit{{path: "clusters", value: stringList(existing)}})
 		}
 		if b.Type == "cluster" {
@@ -93,7 +96,9 @@ func (im *importer) shareBlocksOf(others []*config.Desired) {
 	isDeclared := map[string]bool{}
 	for _, own := range im.declarations(im.desired()) {
 		for _, key := range own.keys {
-			isDeclared[key] = isDeclared[key] || own.fit != doesNotFit
+			if own.fit != doesNotFit {
+				isDeclared[key] = true
+			}
 		}
 	}
 	edits := map[*block][]edit{}
@@ -127,7 +132,7 @@ func (im *importer) excludeBlocks() {
 			return slices.ContainsFunc(instances, func(d declaration) bool { return d.fit == f })
 		}
 		excludesCluster := has(doesNotFit)
-		if has(unknownFit) {
+		if has(unknownFit) { // One unknown instance makes the fit of the whole block unknown.
 			excludesCluster = im.isAddingCluster()
 		}
 		b := im.blockAt(instances[0].at)
@@ -139,8 +144,8 @@ func (im *importer) excludeBlocks() {
 }
 
 // exclusionEdits returns the edit that removes the imported cluster from a block. It returns none
-// if the block is for this cluster alone. Such a block was written for the cluster, so if it does not fit,
-// it is waiting to be applied.
+// if the block is for this cluster alone. If such a block does not fit, it declares a change that
+// has not been applied yet.
 func (im *importer) exclusionEdits(b *block) []edit {
 	names, isKnown := im.clustersOf(b)
 	if !isKnown {

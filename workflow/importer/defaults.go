@@ -95,6 +95,7 @@ func declaredValue(t *config.Topic, path string) cty.Value {
 func (im *importer) tallyOf(path string, edits map[string][]edit, added []*importedTopic) tally {
 	d := im.desired()
 	t := tally{current: declaredValue(&d.Defaults, path)}
+	// Lines says where a value is declared. If that is the line of the default, the value is inherited from there.
 	canInherit := func(topic string) bool {
 		defaults, _ := d.DefaultsOf(topic)
 		isSetByNamedDefaults := defaults.Lines[path] != d.Defaults.Lines[path]
@@ -134,15 +135,16 @@ func (im *importer) usualValues(edits map[string][]edit) map[string]cty.Value {
 
 	// The defaults must work for new topics in this cluster, even if it has too few topics for a vote.
 	brokers := len(im.snapshot.Brokers)
-	// A default replication factor of 1 is rarely meant for a larger cluster that is added later.
+	// A cluster that is added later should not simply inherit a default replication factor of 1.
 	inheritsFactorOne := im.isAddingCluster() && d.Defaults.ReplicationFactor == 1
 	lacksDefaults := d.Defaults.Source.File == ""
 	needsFactor := lacksDefaults || inheritsFactorOne
 	if needsFactor && !isDecided["replication_factor"] {
 		factor, minISR := config.StarterReplication(d.Cluster, brokers)
 		values["replication_factor"] = number(factor)
-		// If topics exist and set no min ISR, the cluster may not accept one.
-		if minISR > 0 && len(added)+len(d.Topics) == 0 {
+		// Only an empty cluster gets the starter's min ISR. If topics exist and set none, the cluster may not accept one.
+		hasNoTopics := len(added)+len(d.Topics) == 0
+		if minISR > 0 && hasNoTopics {
 			values[minISRPath] = number(minISR)
 		}
 	}
@@ -251,7 +253,8 @@ func (im *importer) editDefaults(byTopic map[string][]edit) {
 	// The defaults of a cluster that was declared before change only if the import covers all of its topics.
 	selectsSome := im.options.Topics != nil || im.team != nil
 	isPartial := im.options.Update || (selectsSome && !im.isAddingCluster())
-	if d.Defaults.Source.File == "" || !im.hasOtherClusters() || isPartial {
+	lacksDefaults := d.Defaults.Source.File == ""
+	if lacksDefaults || !im.hasOtherClusters() || isPartial {
 		return
 	}
 	b := im.blockAt(d.Defaults.Source)
@@ -318,9 +321,10 @@ func (im *importer) removeNeedlessNulls(others []*config.Desired) {
 			for path, e := range overrides[d.Cluster.Name] {
 				value, _ := e.Value(nil) // It is a literal.
 				_, isInherited := defaults.Lines[path]
-				hasValueBelow := stated[path] != nil || isInherited || slices.Contains(ambiguous, path)
-				if value.IsNull() && isValuePath(path) && !hasValueBelow {
-					edits[b] = append(edits[b], edit{onCluster: d.Cluster.Name, path: path, value: null})
+				hasValueToUndo := stated[path] != nil || isInherited || slices.Contains(ambiguous, path)
+				if value.IsNull() && isValuePath(path) && !hasValueToUndo {
+					removal := edit{onCluster: d.Cluster.Name, path: path, value: null} // An edit to null deletes the line.
+					edits[b] = append(edits[b], removal)
 				}
 			}
 		}

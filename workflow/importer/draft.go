@@ -163,6 +163,7 @@ func (d *draft) blocks() (all []*block) {
 // blockAt returns the top-level block around a line, or nil.
 func (d *draft) blockAt(at diag.Source) *block {
 	blocks := d.blocksIn(at.File)
+	// Find the first block that ends on or after the line.
 	i, _ := slices.BinarySearchFunc(blocks, at.Line, func(b *block, line int) int { return b.Range().End.Line - line })
 	if i == len(blocks) || at.Line < blocks[i].Range().Start.Line {
 		return nil
@@ -215,7 +216,8 @@ func (d *draft) editedText(b *block, edits []edit) string {
 			continue
 		}
 		at := e.at
-		// Point at the obstacle, unless the edit already points at a line inside the block.
+		// The obstacle is the attribute that prevents the edit. The warning points at that attribute, unless the edit
+		// already names a line inside the block.
 		pointsInside := d.blockAt(at) == b && at != b.source()
 		if a := b.Body.Attributes[obstacle.Name]; a != nil && !pointsInside {
 			at = diag.Source{File: b.file(), Line: a.SrcRange.Start.Line}
@@ -248,15 +250,17 @@ func (d *draft) change(edited map[*block]string, added []newBlock) {
 	for _, n := range added {
 		d.noteChange(n.kind, n.label)
 		sibling := siblings[folderAndHeader{folder: path.Dir(n.file), kind: n.kind, label: n.label}]
-		if b := cmp.Or(n.after, sibling); b != nil {
-			replacements[b] = cmp.Or(replacements[b], b.text) + "\n\n" + n.text
+		if preceding := cmp.Or(n.after, sibling); preceding != nil {
+			textSoFar := cmp.Or(replacements[preceding], preceding.text)
+			replacements[preceding] = textSoFar + "\n\n" + n.text
 		} else {
 			appended[n.file] = append(appended[n.file], n.text)
 		}
 	}
 	texts := d.replaced(replacements)
 	for file, blocks := range appended {
-		if !d.hasOtherClusters() || d.loaded.Text(file) == nil {
+		extendsExistingFile := d.hasOtherClusters() && d.loaded.Text(file) != nil
+		if !extendsExistingFile {
 			file = files.UnusedName(d.dir, file)
 			d.created[file] = true
 		}

@@ -73,7 +73,7 @@ func (e edit) applyTo(text string) (edited string, obstacle *hclsyntax.Attribute
 	attributes := block.Body.Attributes
 	group, name, _ := strings.Cut(e.path, ".")
 	switch {
-	case e.path == "clusters":
+	case e.path == "clusters": // It belongs to the block as a whole, so neither onCluster nor for_each matters.
 		return e.setAttribute(text, block, e.path)
 	case e.onCluster != "":
 		return e.applyToOverride(text, block)
@@ -143,7 +143,9 @@ func (e edit) isPossibleIn(text string) bool {
 // the import adds it.
 func (e edit) applyToOverride(text string, block *hclsyntax.Block) (edited string, obstacle *hclsyntax.Attribute) {
 	cluster := e.onCluster
-	e.onCluster, e.inherited = "", false
+	e.onCluster = ""    // The calls below must edit the block that they get, not an "on" block inside it.
+	e.inherited = false // A null must remove the override.
+	// Try the edit on the outer block. If its text stays the same, it already has the new value.
 	withOuterEdited, _ := e.applyTo(text)
 	equalsOuterValue := withOuterEdited == text
 	if equalsOuterValue {
@@ -173,7 +175,7 @@ func (e edit) applyWithin(
 		added, _ := e.applyTo(header + " {}") // Nothing in an empty block can prevent an edit.
 		// A new block with one attribute is written on one line.
 		lines := strings.Split(added, "\n")
-		hasOneLineInBraces := len(lines) == 3
+		hasOneLineInBraces := len(lines) == 3 // The other two lines are the header and the closing brace.
 		if hasOneLineInBraces && len(parseBlock(added).Body.Blocks) == 0 {
 			added = strings.Join(lines, " ")
 		}
@@ -196,7 +198,7 @@ func (e edit) applyWithin(
 	return text[:start] + edited + text[end:], nil
 }
 
-// emptyBlock matches a block that states nothing.
+// emptyBlock matches a block that has no content, or only config = {}.
 var emptyBlock = regexp.MustCompile(`^[^{]*\{\s*(config\s*=\s*\{\s*\}\s*)?\}$`)
 
 // innerBlock returns the inner block with the given type and labels, or nil.
@@ -285,7 +287,7 @@ func editList(text string, list *hclsyntax.TupleConsExpr, wanted []cty.Value) st
 	starts = append(starts, closingBracket)
 	endsLine := func(s string) bool { return strings.HasSuffix(strings.TrimRight(s, " \t"), "\n") }
 	isMultiline := endsLine(text[:closingBracket])
-	commaBefore := func(following []cty.Value) string {
+	commaIfNeeded := func(following []cty.Value) string {
 		if len(following) > 0 || isMultiline {
 			return ","
 		}
@@ -295,22 +297,22 @@ func editList(text string, list *hclsyntax.TupleConsExpr, wanted []cty.Value) st
 	edited := text[list.SrcRange.Start.Byte:starts[0]]
 	for i, element := range list.Exprs {
 		elementText := text[starts[i]:element.Range().End.Byte]
-		before, after := cutComma(text[element.Range().End.Byte:starts[i+1]])
+		beforeComma, afterComma := cutComma(text[element.Range().End.Byte:starts[i+1]])
 		value, _ := element.Value(nil) // It is a literal.
 		if at := slices.IndexFunc(unwritten, value.RawEquals); at >= 0 {
 			unwritten = slices.Delete(unwritten, at, at+1)
-			edited += elementText + before + commaBefore(unwritten) + after
+			edited += elementText + beforeComma + commaIfNeeded(unwritten) + afterComma
 			continue
 		}
 		// The element is removed, and the comments around it stay.
-		rest := commentsIn(elementText) + before + after
+		rest := commentsIn(elementText) + beforeComma + afterComma
 		if endsLine(edited) { // Leave no empty line.
 			rest = strings.TrimPrefix(strings.TrimLeft(rest, " \t\r"), "\n")
 		}
 		edited += rest
 	}
 	for i, value := range unwritten {
-		edited += hclfile.ValueText(value) + commaBefore(unwritten[i+1:])
+		edited += hclfile.ValueText(value) + commaIfNeeded(unwritten[i+1:])
 		if isMultiline {
 			edited += "\n"
 		}

@@ -37,7 +37,8 @@ func makeBlock(file, kind, label string, comments []string, fill func(*hclwrite.
 	}
 	source := bytes.TrimSpace(syntax.BuildTokens(nil).Bytes())
 	source = singleConfig.ReplaceAll(source, []byte("config = { $1 }"))
-	text.Write(bytes.Replace(source, []byte("{\n}"), []byte("{}"), 1))
+	source = bytes.Replace(source, []byte("{\n}"), []byte("{}"), 1) // An empty block fits on one line, too.
+	text.Write(source)
 	return newBlock{file: file, kind: kind, label: label, text: text.String()}
 }
 
@@ -66,6 +67,7 @@ func bootstrapAddresses(given []string, brokers []state.Broker) []string {
 			add(b)
 		}
 	}
+	// If there are too few racks, fill the list with any brokers.
 	for _, b := range brokers {
 		add(b)
 	}

@@ -94,10 +94,11 @@ const maxChanges = 30
 // snapshot. It writes nothing itself, and dir does not have to exist. The argument inputs chooses
 // the cluster and has the values of variables.
 //
-// With one cluster, it either adds files or, with Options.Update, edits existing blocks. With several,
-// the existing blocks can describe another cluster, so it always does both. It never changes what
-// the files declare for the other clusters. It fails for invalid options, such as an unknown team. Errors of
-// the configuration are in the result.
+// With one cluster, Import adds files, or edits existing blocks if Options.Update is set. With several clusters,
+// the existing blocks can describe another cluster, so Import always adds and edits. It never changes what
+// the files declare for the other clusters.
+//
+// Import returns an error for invalid options, such as an unknown team. Errors of the configuration are in the result.
 func Import(dir string, inputs config.Options, s *state.Snapshot, o Options) (Result, error) {
 	im := &importer{draft: newDraft(dir, inputs), snapshot: s, options: o}
 	if o.NewCluster != nil {
@@ -121,7 +122,7 @@ func Import(dir string, inputs config.Options, s *state.Snapshot, o Options) (Re
 		_, im.skipped = im.undeclaredTopics()
 		hasNewDefaults := im.addDefaults(others)
 		if hasNewDefaults {
-			others, _ = im.otherClusters()
+			others, _ = im.otherClusters() // The new defaults block is part of their declarations too.
 		}
 		im.shareBlocksOf(others)
 	}
@@ -180,7 +181,8 @@ func (im *importer) runSteps(others []*config.Desired) (needsAnotherRound bool) 
 	before := im.loaded
 	for _, step := range steps {
 		step()
-		if hasChanged := im.loaded != before; hasChanged {
+		hasChanged := im.loaded != before // Each change of the draft replaces im.loaded.
+		if hasChanged {
 			// Desired is nil if the files have become too large. The rounds then end, and im.result reports the error.
 			return im.loaded.Desired != nil
 		}

@@ -207,7 +207,8 @@ func difference(d *config.Topic, live *state.Topic, racks racks) string {
 			return "replication factor"
 		}
 	}
-	if d.Replicas.RackSpread != config.SpreadKeep && len(racks.live) > 0 && (racks.missing || len(racks.uneven(live)) > 0) {
+	if d.Replicas.RackSpread != config.SpreadKeep && len(racks.live) > 0 &&
+		(racks.hasBrokerWithoutRack || len(racks.uneven(live)) > 0) {
 		return "rack spread"
 	}
 	if d.Replicas.Racks != nil || d.Replicas.Balance == config.BalanceTopic || d.Leaders.Balance == config.BalanceTopic {

@@ -47,11 +47,11 @@ func managedGrantees(d *config.Desired, s *state.Snapshot) map[config.Grantee]bo
 func (im *importer) principalDeclarations(d *config.Desired) (all []declaration) {
 	s := im.snapshot
 	isLive := lists.Set(s.ACLs())
-	isNeeded := lists.Set(withoutRedundant(s.ACLs()))
+	isLiveAndNotImplied := lists.Set(withoutRedundant(s.ACLs()))
 	hasNoAuthorizer := s.Access != nil && s.Access.Unreadable == "" && !s.Access.Authorizer
 	for _, p := range d.Principals {
 		found := declaration{at: p.Source}
-		for _, acl := range lists.Filter(p.ACLs, func(acl state.ACL) bool { return isNeeded[acl] }) {
+		for _, acl := range lists.Filter(p.ACLs, func(acl state.ACL) bool { return isLiveAndNotImplied[acl] }) {
 			found.keys = append(found.keys, fmt.Sprintf("acl %#v", acl))
 		}
 		switch {
@@ -81,19 +81,19 @@ func (im *importer) principalBlocks() (added []newBlock) {
 	}
 	d, s := im.desired(), im.snapshot
 	managed := managedGrantees(d, s)
-	own := s.Access.OwnPrincipals()
-	// Each key has a principal, and the team whose folder gets the principal's block.
+	ballastPrincipals := s.Access.OwnPrincipals()
+	// A block's key has its principal, and the team whose folder gets the block.
 	blocks := map[config.Grantee][]state.ACL{}
 	var inexpressible, ofBallast []string
 	for _, acl := range s.ACLs() {
 		g := d.GranteeOf(acl)
-		folder := g
+		blockKey := g
 		if strings.HasSuffix(acl.Principal, ":*") {
-			folder.Team = "" // A team cannot declare a wildcard principal.
+			blockKey.Team = "" // A team cannot declare a wildcard principal.
 		}
 		// An update adopts no further principals.
 		isNewInUpdate := im.options.Update && !im.managedBefore[g]
-		if !im.selectsAccess(folder.Team) || isNewInUpdate {
+		if !im.selectsAccess(blockKey.Team) || isNewInUpdate {
 			continue
 		}
 		line := fmt.Sprintf("%s: %s", acl.Principal, acl)
@@ -102,15 +102,15 @@ func (im *importer) principalBlocks() (added []newBlock) {
 			inexpressible = append(inexpressible, line)
 		case managed[g]:
 			continue
-		case slices.Contains(own, acl.Principal):
+		case slices.Contains(ballastPrincipals, acl.Principal):
 			ofBallast = append(ofBallast, line)
 		default:
-			blocks[folder] = append(blocks[folder], acl)
+			blocks[blockKey] = append(blocks[blockKey], acl)
 		}
 	}
 	for _, a := range d.Access(s.ACLs()) {
-		folder := config.Grantee{Principal: a.Principal, Team: a.Block.Folder}
-		surplus := a.Surplus()
+		blockKey := config.Grantee{Principal: a.Principal, Team: a.Block.Folder}
+		surplus := a.Surplus() // These ACLs are live, but not declared.
 		if len(surplus) == 0 {
 			continue
 		}
@@ -118,7 +118,7 @@ func (im *importer) principalBlocks() (added []newBlock) {
 			im.warn(a.Block.Source, "Not imported: the ACLs of absent principal "+phrase.Quote(a.Principal),
 				"To import them, remove its block.")
 		} else if im.selectsAccess(a.Team) && im.unsharedBlockOf(a) == nil {
-			blocks[folder] = state.SortedACLs(append(blocks[folder], surplus...))
+			blocks[blockKey] = state.SortedACLs(append(blocks[blockKey], surplus...))
 		}
 	}
 	for _, g := range slices.SortedFunc(maps.Keys(blocks), config.Grantee.Compare) {
@@ -185,8 +185,8 @@ func (im *importer) updatePrincipals() {
 	for _, a := range d.Access(im.snapshot.ACLs()) {
 		if im.selectsAccess(a.Team) && !a.IsAbsent {
 			missing = append(missing, a.Missing()...)
-			// Surplus omits a live Describe if Read is declared. If that Read is about to be removed from its block,
-			// the Describe must count.
+			// Surplus omits the live ACLs that a declared ACL implies, as Read implies Describe. The missing ACLs are
+			// about to leave their blocks, so they must no longer imply anything.
 			a.Declared = state.ACLsWithout(a.Declared, a.Missing())
 			if added := config.WithoutImplied(a.Surplus(), a.Live); len(added) > 0 {
 				p := im.unsharedBlockOf(a)
@@ -209,6 +209,7 @@ func (im *importer) updatePrincipals() {
 // it.
 func editsOf(p *config.Principal, missing, added []state.ACL) (edits []edit) {
 	subject := fmt.Sprintf("principal %q", p.Name)
+	// p.ACLs begins with the ACLs from attributes such as "writes". The rest come from rules: allow and deny blocks.
 	firstInRules := len(p.ACLs) - p.InRules
 	inAttributes, inRules := p.ACLs[:firstInRules], p.ACLs[firstInRules:]
 	live := append(state.ACLsWithout(inAttributes, missing), added...)
@@ -218,11 +219,11 @@ func editsOf(p *config.Principal, missing, added []state.ACL) (edits []edit) {
 		}
 	}
 	kept := state.ACLsWithout(inRules, missing)
-	added = withoutAttribute(added)
+	newRules := withoutAttribute(added)
 	if len(kept) < len(inRules) {
-		edits = append(edits, edit{subject: subject, path: replacedRules, rules: append(kept, added...), at: p.Source})
-	} else if len(added) > 0 {
-		edits = append(edits, edit{subject: subject, path: addedRules, rules: added, at: p.Source})
+		edits = append(edits, edit{subject: subject, path: replacedRules, rules: append(kept, newRules...), at: p.Source})
+	} else if len(newRules) > 0 {
+		edits = append(edits, edit{subject: subject, path: addedRules, rules: newRules, at: p.Source})
 	}
 	return edits
 }

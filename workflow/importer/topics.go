@@ -53,7 +53,7 @@ func (im *importer) topicDescriber() func(*state.Topic) *importedTopic {
 		t.overrides = live.Overrides()
 		overrides := maps.Clone(t.overrides)
 		for _, key := range s.NotOffered.ConfigResets {
-			delete(overrides, key)
+			delete(overrides, key) // The cluster sets this override itself, and never removes it.
 		}
 		if cluster.Hosted {
 			t.replicationFactor = s.HostedFactor(live)
@@ -72,7 +72,7 @@ func (im *importer) topicDescriber() func(*state.Topic) *importedTopic {
 func (im *importer) topicDeclarations(d *config.Desired) (all []declaration) {
 	s := im.snapshot
 	for _, t := range d.Topics {
-		found := declaration{at: t.Source, keys: []string{"topic " + t.Name}}
+		found := declaration{at: t.Source, keys: []string{"topic " + t.Name}, fit: unknownFit}
 		_, isUnread := s.FindUnread(state.PartTopic, t.Name)
 		mayExistUnseen := isUnread || s.IsUnread(state.PartTopicList)
 		switch {
@@ -94,13 +94,14 @@ func (im *importer) topicDeclarations(d *config.Desired) (all []declaration) {
 // readReplicas sets the replication factor and the rack spread from the live partitions. It returns the lowest
 // number of replicas that any partition has.
 func (t *importedTopic) readReplicas(live *state.Topic, racks racks) int {
-	t.replicationFactor = live.ReplicationFactor()
-	fewest := t.replicationFactor
+	most := live.ReplicationFactor()
+	fewest := most
 	for i := range live.Partitions {
 		fewest = min(fewest, len(live.Partitions[i].Target()))
 	}
-	if fewest != t.replicationFactor {
-		t.note("Its partitions have %d to %d replicas. Set replication_factor to change that.", fewest, t.replicationFactor)
+	t.replicationFactor = most
+	if fewest != most {
+		t.note("Its partitions have %d to %d replicas. Set replication_factor to change that.", fewest, most)
 		t.replicationFactor = 0
 	}
 	if len(racks.live) == 0 {
@@ -108,7 +109,7 @@ func (t *importedTopic) readReplicas(live *state.Topic, racks racks) int {
 	}
 	uneven := racks.uneven(live)
 	switch {
-	case racks.missing:
+	case racks.hasBrokerWithoutRack:
 		t.spread = config.SpreadKeep
 	case len(uneven) > 0:
 		t.spread = config.SpreadKeep
@@ -123,9 +124,8 @@ func (t *importedTopic) readReplicas(live *state.Topic, racks racks) int {
 }
 
 // readConfig sorts the overrides into those that can be declared and those that must be ignored.
-// The map is nil if the configs could not be read. A min ISR above the given number of replicas
-// cannot be declared.
-func (t *importedTopic) readConfig(overrides map[string]string, replicas int) {
+// The map is nil if the configs could not be read. A min ISR above highestMinISR cannot be declared.
+func (t *importedTopic) readConfig(overrides map[string]string, highestMinISR int) {
 	if overrides == nil {
 		t.ignored = []string{"*"}
 		t.note("Its configs could not be read.")
@@ -139,7 +139,7 @@ func (t *importedTopic) readConfig(overrides map[string]string, replicas int) {
 			t.note("ballast does not manage %s: Kafka %s does not have it, or not with this value.",
 				key, topicconfig.KafkaVersion)
 			t.ignored = append(t.ignored, key)
-		case key == state.MinISRConfig && topicconfig.IntValue(value) > replicas:
+		case key == state.MinISRConfig && topicconfig.IntValue(value) > highestMinISR:
 			t.note("ballast does not manage min.insync.replicas: it is %d, above the replication factor.",
 				topicconfig.IntValue(value))
 			t.ignored = append(t.ignored, key)
@@ -155,9 +155,9 @@ type racks struct {
 	byBroker map[state.BrokerID]string
 	// live has the racks that have a live broker.
 	live map[string]bool
-	// missing means that at least one live broker has no rack.
-	missing bool
-	sites   config.Sites
+	// hasBrokerWithoutRack counts only live brokers.
+	hasBrokerWithoutRack bool
+	sites                config.Sites
 }
 
 func racksOf(s *state.Snapshot, sites config.Sites) racks {
@@ -168,7 +168,7 @@ func racksOf(s *state.Snapshot, sites config.Sites) racks {
 			r.live[b.Rack] = true
 		}
 	}
-	r.missing = r.live[""]
+	r.hasBrokerWithoutRack = r.live[""]
 	delete(r.live, "")
 	return r
 }
@@ -193,12 +193,14 @@ var null = cty.NullVal(cty.DynamicPseudoType)
 // attributes returns what the topic's block must state so that the topic stays as it is, given the defaults of
 // a configuration. The keys are paths as in config.Topic.Lines.
 func (t *importedTopic) attributes(d *config.Desired) map[string]cty.Value {
+	// The ambiguous paths are those on which defaults blocks disagree. The topic's block must state them.
 	defaults, ambiguous := d.DefaultsOf(t.name)
 	values := map[string]cty.Value{}
 	// Undo every default first. The live values then replace these nulls.
 	for _, path := range slices.AppendSeq(slices.Clone(ambiguous), maps.Keys(defaults.Lines)) {
 		key, isConfig := strings.CutPrefix(path, "config.")
-		if !isConfig || !wildcard.MatchAny(t.ignored, key) {
+		isIgnored := isConfig && wildcard.MatchAny(t.ignored, key)
+		if !isIgnored {
 			values[path] = null
 		}
 	}

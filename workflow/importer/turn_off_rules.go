@@ -44,7 +44,7 @@ func (im *importer) turnOffPlacement() {
 				byBlock[want.Source] = map[string]edit{}
 			}
 			for _, e := range placementEdits(want, describe(live).spread, conflicts[name]) {
-				if e.value.IsNull() {
+				if removesRule := e.value.IsNull(); removesRule {
 					losingRules = append(losingRules, want)
 				}
 				// If the topics of a block need different edits, a value wins over a null.
@@ -64,7 +64,7 @@ func (im *importer) turnOffPlacement() {
 	}
 	if len(blocksForUndeclared) > 0 {
 		im.spareUndeclaredTopics(blocksForUndeclared)
-		return
+		return // If that has changed a file, the next round of the import edits the declared topics.
 	}
 	im.editTopics(func(t *config.Topic) []edit {
 		byPath := func(a, b edit) int { return strings.Compare(a.path, b.path) }
@@ -139,7 +139,8 @@ func placementEdits(want *config.Topic, spread config.RackSpread, c conflict) (e
 			add(path, null)
 		}
 	}
-	if c == leadersDiffer && len(edits) > 0 {
+	hasLeaderRules := len(edits) > 0
+	if c == leadersDiffer && hasLeaderRules {
 		return edits
 	}
 	for _, path := range paths {
@@ -177,7 +178,7 @@ func (im *importer) spareUndeclaredTopics(blocks []*block) {
 		}
 		excluded := im.editedText(b, im.exclusionEdits(b))
 		if excluded == b.text {
-			continue
+			continue // The block is for this cluster alone, or its clusters cannot be edited.
 		}
 		edited[b] = excluded
 		own := []edit{im.setClusters(b, []string{im.inputs.Cluster}), removal}

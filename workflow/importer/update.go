@@ -46,6 +46,7 @@ func (im *importer) editTopics(editsOf func(*config.Topic) []edit) {
 		return
 	}
 	edits := map[*block][]edit{}
+	// Each group has the topics of one block. Only a block with for_each has more than one.
 	for _, topics := range lists.GroupBy(d.Topics, func(t config.Topic) diag.Source { return t.Source }) {
 		b := im.blockAt(topics[0].Source)
 		first := byTopic[topics[0].Name]
@@ -56,10 +57,12 @@ func (im *importer) editTopics(editsOf func(*config.Topic) []edit) {
 		case agree:
 			edits[b] = im.forCluster(b, first)
 		case im.isShared(b) && allSelected && !im.options.Update:
-			edits[b] = im.exclusionEdits(b) // The next round gives each topic of the for_each its own block.
+			// Leave the block to the other clusters. The next round gives each topic of this cluster its own block.
+			edits[b] = im.exclusionEdits(b)
 		default:
+			// A block with for_each cannot be edited, so these edits become warnings.
 			for _, t := range topics {
-				edits[b] = append(edits[b], byTopic[t.Name]...) // A block with for_each cannot be edited, so these become warnings.
+				edits[b] = append(edits[b], byTopic[t.Name]...)
 			}
 		}
 	}
@@ -78,7 +81,7 @@ func (im *importer) forCluster(b *block, edits []edit) []edit {
 		return edits
 	}
 	clusters, _ := im.clustersOf(b)
-	// These two attributes can hide the configs of the outer block without naming them.
+	// In the cluster's "on" block, these two attributes can hide configs of the outer block without naming them.
 	hidesConfigs := overrides[own]["config"] != nil || overrides[own]["ignore_config"] != nil
 	edits = slices.Clone(edits)
 	for i, e := range edits {
@@ -109,11 +112,12 @@ func (im *importer) topicEdits(want *config.Topic, live *importedTopic) []edit {
 			at:        want.At(path),
 		})
 	}
-	if want.Partitions != 0 && want.Partitions != live.partitions {
+	const undeclared = 0
+	if want.Partitions != undeclared && want.Partitions != live.partitions {
 		add("partitions", number(live.partitions))
 	}
-	if want.ReplicationFactor != 0 && want.ReplicationFactor != live.replicationFactor {
-		canDeclare := live.replicationFactor != 0
+	if want.ReplicationFactor != undeclared && want.ReplicationFactor != live.replicationFactor {
+		canDeclare := live.replicationFactor != 0 // It is 0 if it is unknown, or differs between partitions.
 		switch {
 		case canDeclare:
 			add("replication_factor", number(live.replicationFactor))
@@ -124,14 +128,15 @@ func (im *importer) topicEdits(want *config.Topic, live *importedTopic) []edit {
 				"Its partitions have different numbers of replicas. Apply the declared one, or change it by hand.")
 		}
 	}
+	undeclarable := live.ignored
 	all := maps.Clone(live.config)
 	maps.Copy(all, want.Config)
 	for _, key := range slices.Sorted(maps.Keys(all)) {
 		declared, isDeclared := want.Config[key]
 		value, isSet := live.config[key]
 		switch {
-		case wildcard.MatchAny(live.ignored, key):
-			continue // The live value cannot be declared.
+		case wildcard.MatchAny(undeclarable, key):
+			continue // See stillManaged below.
 		case topicconfig.IsVendorKey(key):
 			if !im.options.Update && live.overrides[key] != declared {
 				add("config."+key, null)
@@ -144,7 +149,7 @@ func (im *importer) topicEdits(want *config.Topic, live *importedTopic) []edit {
 			add("config."+key, configLiteral(key, value))
 		}
 	}
-	stillManaged := lists.Filter(live.ignored, func(glob string) bool { return managesConfig(want, glob) })
+	stillManaged := lists.Filter(undeclarable, func(glob string) bool { return managesConfig(want, glob) })
 	if len(stillManaged) == 0 {
 		return edits
 	}

@@ -31,6 +31,7 @@ func (im *importer) valueEdits(b *config.ValueBlock) (edits []edit) {
 	for i := range kind.Keys {
 		key := &kind.Keys[i]
 		declared, value := plans.ValueIn(b.Values, key.Name), plans.ValueIn(live, key.Name)
+		// Apply leaves some keys alone unless the block declares them.
 		isUnmanaged := declared == nil && !kind.Removes(key.Name)
 		if config.SameValue(key, declared, value) || isUnmanaged {
 			continue
@@ -68,6 +69,8 @@ func (im *importer) valueDeclarations(d *config.Desired) (all []declaration) {
 			found.fit = doesNotFit
 		case isNotOffered && !im.options.Update:
 			found.fit = doesNotFit
+		default:
+			found.fit = unknownFit
 		}
 		all = append(all, found)
 	}
@@ -125,7 +128,8 @@ func (im *importer) valueBlocks() (added []newBlock) {
 			} else {
 				file := strings.ReplaceAll(kind.Noun, " ", "-") + ".hcl"
 				write := func(body *hclwrite.Body) { writeValues(body, e, live) }
-				added = append(added, im.ownBlock(file, kind.Block, e.Name, nil, write))
+				var noComments []string
+				added = append(added, im.ownBlock(file, kind.Block, e.Name, noComments, write))
 			}
 		}
 	}
@@ -159,7 +163,7 @@ func valueLiteral(key *state.ValueKey, value string) cty.Value {
 	n, err := strconv.ParseInt(value, 10, 64)
 	isFiniteAndPositive := err == nil && n > 0 && n < math.MaxInt64
 	switch {
-	case key.Topic != "":
+	case key.Topic != "": // Topic names the topic config that inherits this value.
 		return configLiteral(key.Topic, value)
 	case key.Unit == state.BytesPerSecond && isFiniteAndPositive:
 		const neverOmitUnit = math.MaxInt64

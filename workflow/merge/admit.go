@@ -69,8 +69,10 @@ func unitsOf(changes []*change, head *declarations, live *state.Snapshot) []*uni
 
 // unitID is the same for all changes of one unit.
 type unitID struct {
-	key         plans.Key
-	since, team string
+	key plans.Key
+	// since is the commit that declared the old value. It separates the changes of different merges.
+	since string
+	team  string
 }
 
 func (c *change) unitID(head *declarations, live *state.Snapshot) unitID {
@@ -92,9 +94,10 @@ func (c *change) unitID(head *declarations, live *state.Snapshot) unitID {
 // revoked ACL implies.
 func (u *unit) add(c *change, head *declarations, live *state.Snapshot) {
 	u.changes = append(u.changes, c)
-	isFactorPartlyDone := len(c.Closed) > 0 && len(c.partitions) > 0
+	donePartitions, remainingPartitions := c.Closed, c.partitions
+	isFactorPartlyDone := len(donePartitions) > 0 && len(remainingPartitions) > 0
 	if isFactorPartlyDone {
-		for _, p := range c.partitions {
+		for _, p := range remainingPartitions {
 			u.keys = append(u.keys, plans.TopicKey(topicOf(c.Key), c.Field, strconv.Itoa(int(p))))
 		}
 		return
@@ -260,6 +263,7 @@ func (a *admission) hasTriesLeft(u *unit) bool { return a.failures[u.team] < max
 func (a *admission) split(candidates []*unit, errs map[plans.Address]string) {
 	unaffected, firstSuspects, otherSuspects := divideByErrors(candidates, errs)
 	teams := teamsOf(candidates)
+	// Blame the teams whose addresses have errors. If there is only one team, blame it for any error.
 	teamsToBlame := teamsOf(firstSuspects)
 	if len(teams) == 1 {
 		teamsToBlame = teams
@@ -316,6 +320,7 @@ func teamsOf(units []*unit) (teams []string) {
 // refuse leaves units out of the plan. The reason for each is the error at its address or, if there is
 // none, another error of the plan.
 func (a *admission) refuse(units []*unit, errs map[plans.Address]string) {
+	// The lowest address makes the choice repeatable. It also prefers an error of the whole plan, whose address is "".
 	firstAddress := slices.Min(slices.Collect(maps.Keys(errs)))
 	other := errs[firstAddress]
 	for _, u := range units {
@@ -368,6 +373,7 @@ func (a *admission) whyLossIsRefused(c *plans.Change) string {
 	t, block := a.live.Topic(c.Topic), a.desired.Topic(c.Topic)
 	if name := c.RetentionLeftDifferent(block, t); name != "" {
 		declared := plans.SetOrAbsent(plans.ValueIn(block.Config, name))
+		// Only the live value is shown. Passing both keeps rounding from making it look like the declared one.
 		liveText := plans.ConfigKey(c.Topic, name).ShowApart(plans.Override(t, name), declared)[0]
 		return fmt.Sprintf("it deletes records, and %s is %s, not as declared", name, liveText)
 	}

@@ -28,14 +28,16 @@ func refuseHarmfulAdoptions(changes []*change, head *declarations, live *state.S
 		}
 		name := topicOf(c.Key)
 		t, block := live.Topic(name), head.Topic(name)
+		// A plain value is a setting such as a quota. A kind with a single entity, such as the broker defaults, always
+		// exists. A new block for it is therefore not an adoption.
 		isNewPlainValue := isKnownValue(c.Key) && !c.before.isDeclared() && !entityOf(c.Key).Kind().IsSingle
-		isNewBlock := c.oldVersion.Desired.Topic(name) == nil || awaitsCreation[c.Address]
+		isNewTopicBlock := c.oldVersion.Desired.Topic(name) == nil || awaitsCreation[c.Address]
 		switch {
 		case isNewPlainValue:
 			if now := c.Read(live).Value; now != plans.Absent {
 				c.refuseAdoption("it is already set to " + c.showLive(now))
 			}
-		case t != nil && block != nil && isNewBlock:
+		case t != nil && block != nil && isNewTopicBlock:
 			if found := c.harmedSetting(t, block); found != "" {
 				c.refuseAdoption("the topic already exists, and " + found)
 			}
@@ -59,7 +61,7 @@ func (c *change) harmedSetting(t *state.Topic, block *config.Topic) string {
 	case isConfig && !c.before.isDeclared() && plans.Override(t, c.Item) != plans.Absent:
 		return "the config is " + c.showLive(plans.Override(t, c.Item))
 	case isConfig && c.Item == state.MinISRConfig:
-		declared, _ := strconv.Atoi(block.Config[c.Item]) // A reset counts as the lowest value.
+		declared, _ := strconv.Atoi(block.Config[c.Item]) // This is 0 if the change removes the override.
 		if minISR, isKnown := t.MinISR(); isKnown && declared < minISR {
 			return fmt.Sprint("its min ISR is ", minISR)
 		}

@@ -44,7 +44,7 @@ func (m *Merge) Assess(options planner.Options) (open []Open, err error) {
 		return nil, errors.New("their plan has errors")
 	}
 	m.recheck(held, pending, head)
-	w := workOf(p)
+	planned := workOf(p)
 	awaitsBrokers := needOnlyBrokers(pending, func(waiting []*change) *plans.Plan {
 		return plan(waiting, recovered(m.Live, &head.Desired))
 	})
@@ -58,15 +58,15 @@ func (m *Merge) Assess(options planner.Options) (open []Open, err error) {
 			continue
 		}
 		last := recorded[c.Key]
-		if c.isFromThisRun {
+		if c.isFromThisRun { // The change was merged after the last job, so any record of it is outdated.
 			last = journal.OpenChange{Reason: fmt.Sprintf("no job has run since commit %.12s", m.Cursor.Commit)}
 		}
 		isBlocked := !awaitsBrokers[c.Key]
 		if c.conflict != "" {
 			c.holdConflict()
 		} else if c.verdict == writes {
-			c.Reason = cmp.Or(w.unfinished[c.Key], reasonToWaitForJob(last))
-			isBlocked = w.blocked[c.Key] || last.Refused
+			c.Reason = cmp.Or(planned.unfinished[c.Key], reasonToWaitForJob(last))
+			isBlocked = planned.blocked[c.Key] || last.Refused
 		}
 		note := c.note(c.Cause, c.Reason, m.Live)
 		c.Reason = note.Reason
@@ -77,9 +77,9 @@ func (m *Merge) Assess(options planner.Options) (open []Open, err error) {
 
 // reasonToWaitForJob says why a change that could be written now is still open, given the journal's record of it.
 func reasonToWaitForJob(last journal.OpenChange) string {
-	isNew := last.Since == ""
-	wasInLastPlan := last.Started && !last.Partial // Its reason then says why that run has not finished it.
-	if isNew || last.Refused || wasInLastPlan {
+	isUnseenByJobs := last.Since == ""               // A job records the commit of the old value.
+	wasFullyPlanned := last.Started && !last.Partial // Reason then says why the last job did not finish the change.
+	if isUnseenByJobs || last.Refused || wasFullyPlanned {
 		return last.Reason
 	}
 	return "the next job applies it"
@@ -129,7 +129,7 @@ func AsRecorded(c journal.Cursor, live *state.Snapshot) []Open {
 		return !isPartOfCreation
 	})
 	return lists.Map(shown, func(k journal.OpenChange) Open {
-		wasInLastPlan := k.Started && !k.Partial
-		return Open{OpenChange: k, IsBlocked: !wasInLastPlan || k.Refused}
+		wasFullyPlanned := k.Started && !k.Partial
+		return Open{OpenChange: k, IsBlocked: !wasFullyPlanned || k.Refused}
 	})
 }

@@ -50,10 +50,11 @@ type change struct {
 // collectChanges returns all changes that this run considers, sorted by key. These are the differences
 // between the base and the head, and the changes that earlier runs have left open.
 //
-// The journal is not trusted. An open change counts only if git shows that its key has changed since the
-// commit in its field Since. The keys of the other open changes are returned as unconfirmed.
+// The journal is not trusted. An open change counts only if git confirms it: its key must differ between the commit
+// OpenChange.Since and the head. The keys of the other open changes are returned as unconfirmed.
 func (m *Merge) collectChanges(base, head *declarations) (changes []*change, unconfirmed []plans.Key, err error) {
 	if m.IsIdle {
+		// No change is new or pending. So all open changes are held, and get the verdict that never writes.
 		asHeld := func(k journal.OpenChange) *change { return &change{OpenChange: k, verdict: conflicts} }
 		return lists.Map(m.Cursor.Open, asHeld), nil, nil
 	}
@@ -155,7 +156,7 @@ func (c *change) continueFrom(earlier journal.OpenChange) {
 	// The copies of the earlier change belong to c only if both changes have the same target.
 	earlierTarget := c.before.own
 	c.Copying = earlier.Copying && earlierTarget == c.target.own
-	if len(earlier.Closed) > 0 {
+	if hasDonePartitions := len(earlier.Closed) > 0; hasDonePartitions {
 		// A change of the replication factor is partly done. If that was 2 -> 3, and c is 3 -> 4, c expects 2 or 3.
 		c.Expected = slices.Concat(earlier.Expected, c.Expected)
 	} else {
@@ -189,7 +190,9 @@ func (c *change) expects(live plans.OwnValue) bool {
 
 // showLive words a live value so that it cannot be mistaken for the change's target.
 func (c *change) showLive(live plans.OwnValue) string {
-	return c.ShowApart(live, cmp.Or(c.target.own, plans.Absent))[0]
+	target := cmp.Or(c.target.own, plans.Absent)
+	liveAndTarget := c.ShowApart(live, target)
+	return liveAndTarget[0]
 }
 
 // acl returns the ACL that the change grants or revokes. Its key must be that of an ACL.

@@ -11,6 +11,9 @@ import (
 )
 
 // This file builds the cursors that a job saves: one before its run, and one for each way in which the run can end.
+//
+// An open change is merged, but the cluster does not have it yet. It is pending if later jobs retry it, and held if
+// they do not. Started means that the cursor's plan includes the change, and Partial that it applies only a part.
 
 // maxEarlier limits the length of journal.Cursor.Earlier. A force push seldom drops more merges than this.
 const maxEarlier = 10
@@ -76,7 +79,7 @@ func Reopen(c journal.Cursor, planned []journal.OpenChange, remainder []plans.Un
 			open = leftPending(open, whyReverted)
 		case isReverted:
 			open = hold(open, journal.CauseConflict, whyReverted)
-			c.Stale = true
+			c.Stale = true // The next job then checks the open changes, even if none is pending.
 		case isUnverified:
 			open = leftPending(open, whyUnverified)
 		case isWaiting && !open.Partial: // A draining broker has received new replicas.
@@ -137,32 +140,33 @@ func Stopped(c journal.Cursor, reason string, failed ...apply.Left) journal.Curs
 func Postponed(c journal.Cursor, parts []apply.Left) (after journal.Cursor, isReported bool) {
 	after = withoutOpen(c)
 	after.Plan = c.Plan // `apply -resume` can still finish the plan.
-	var others journal.Cursor
+	var notPostponed journal.Cursor
 	hasUnreported := false
 	for _, open := range c.Open {
 		i := slices.IndexFunc(parts, func(part apply.Left) bool { return canWaitFor(open, part) })
-		waits := i >= 0 || len(open.Awaits) > 0
+		hasPostponedPart, hasUnfinishedRequests := i >= 0, len(open.Awaits) > 0
+		waits := hasPostponedPart || hasUnfinishedRequests
 		if !open.Started || !waits {
-			others.Open = append(others.Open, open)
+			notPostponed.Open = append(notPostponed.Open, open)
 			continue
 		}
-		if !open.Postponed {
+		if wasReported := open.Postponed; !wasReported {
 			hasUnreported = true
 		}
 		open.Postponed = true
 		open.Reason = "its run has postponed it"
-		if i >= 0 {
+		if hasPostponedPart {
 			open.Reason += ", because " + parts[i].Why
 		}
 		after.Open = append(after.Open, open)
 	}
 	isReported = len(after.Open) > 0 && !hasUnreported
-	after.Open = append(after.Open, Done(others).Open...)
+	after.Open = append(after.Open, Done(notPostponed).Open...)
 	return after, isReported
 }
 
-// canWaitFor reports whether a part of a plan can belong to a change. The change of a broker or of the balance
-// can cause any part that is about partitions or log dirs.
+// canWaitFor reports whether a change can have caused a part of a plan, and so may have to wait for that part. The
+// change of a broker or of the balance can cause any part that is about partitions or log dirs.
 func canWaitFor(open journal.OpenChange, part apply.Left) bool {
 	isMove := len(part.Partitions) > 0 || part.Address.IsBroker()
 	canCauseAnyMove := open.CanMove() && topicOf(open.Key) == ""

@@ -32,8 +32,8 @@ type Merge struct {
 
 // Decision says what a run of `apply -changed` applies, and what it leaves open.
 type Decision struct {
-	// Plan applies the changes that can be written now, and nothing else. If there are errors that no single
-	// change causes, Plan has them, and the other fields are empty.
+	// Plan applies the changes that can be written now, and nothing else. If an error cannot be traced to one
+	// change, Plan has that error, and the other fields are empty.
 	Plan *plans.Plan
 	// Cursor is the new cursor. The caller must save it before the first write to the cluster.
 	Cursor journal.Cursor
@@ -52,7 +52,7 @@ func (m *Merge) Decide(makePlan Planner) (*Decision, error) {
 	if err != nil {
 		return nil, err
 	}
-	pending, held := splitPending(changes)
+	pending, held := splitPending(changes) // Held changes, such as conflicts, are rechecked but never written.
 	p := planChanges(pending, base, head, m.Live, makePlan)
 	if p.Errored {
 		return &Decision{Plan: p}, nil
@@ -60,11 +60,12 @@ func (m *Merge) Decide(makePlan Planner) (*Decision, error) {
 	d := &Decision{Plan: p, Cursor: m.nextCursor(head)}
 	w := workOf(p)
 	for _, c := range pending {
-		if c.verdict == writes {
-			c.start(w, head)
-			d.Cursor.Plan = p.Digest
+		if c.verdict != writes {
+			continue
 		}
-		if c.verdict == writes && c.Key == plans.ThrottleKey {
+		c.start(w, head)
+		d.Cursor.Plan = p.Digest
+		if c.Key == plans.ThrottleKey {
 			d.Throttle = &head.Apply.BytesPerSecond
 		}
 	}
@@ -83,8 +84,8 @@ func (m *Merge) Decide(makePlan Planner) (*Decision, error) {
 	return d, nil
 }
 
-// planChanges sets the verdict of each change, and returns the plan for those that can be written. If the
-// plan has errors, no single change causes them.
+// planChanges sets the verdict of each change, and returns the plan for those that can be written. The plan
+// has only those errors that cannot be traced to one change.
 func planChanges(changes []*change, base, head *declarations, live *state.Snapshot, makePlan Planner) *plans.Plan {
 	judge(changes, head, live)
 	closeWithoutOldValue(changes, live)
@@ -116,7 +117,7 @@ func (m *Merge) declarations() (base, head *declarations) {
 }
 
 // add adds the notes about a judged change to the decision. It also keeps the change open in the cursor,
-// unless the change is done or has isReportedOnce.
+// unless the change is done or is reported only once.
 func (d *Decision) add(c *change, live *state.Snapshot) {
 	switch c.verdict {
 	case done:

@@ -55,7 +55,7 @@ func declare(versions Versions) *declarations {
 	}
 	for _, p := range d.Principals {
 		for _, acl := range p.ACLs {
-			// If several versions declare the ACL, the latest one counts.
+			// If several versions declare the ACL, the latest one counts. Its principals come first in the list.
 			if key := plans.ACLKey(acl); !d.values[key].isDeclared() {
 				d.values[key] = value{own: plans.Present, acl: &acl, block: blockOf(p)}
 			}
@@ -69,8 +69,10 @@ func declare(versions Versions) *declarations {
 }
 
 // source returns the version that a key's declaration is taken from, or nil if that part has errors in every
-// version. The argument other is the key's value on the opposite side of the diff. It matters only for an ACL that d
-// does not declare: other then names the principal block in which to look for errors.
+// version.
+//
+// The argument other is the key's value on the opposite side of the diff. If d does not declare an ACL, only that
+// value shows which principal block the ACL belongs to.
 func (d *declarations) source(key plans.Key, other value) *Version {
 	v, isDeclared := d.values[key]
 	if !isDeclared {
@@ -79,7 +81,7 @@ func (d *declarations) source(key plans.Key, other value) *Version {
 	switch {
 	case topicOf(key) != "":
 		return d.versions.ofTopic(topicOf(key))
-	case v.acl != nil && !d.isOfAbsentPrincipal(key):
+	case v.acl != nil && !d.isACLOfAbsentPrincipal(key):
 		return d.versions.ofGrant(*v.acl, v.block)
 	}
 	return d.versions.latest()
@@ -195,6 +197,7 @@ func (d *declarations) addBroker(b config.Broker) {
 			d.values[plans.BrokerKey(b.ID, field, logDir)] = v
 		}
 	}
+	// A drain also counts as changed if it can now move a different set of undeclared topics.
 	drains := value{own: on, context: d.movableTopics()}
 	setIf(b.Drain, plans.FieldDrain, "", drains)
 	setIf(b.Undrain, plans.FieldDrain, "", value{own: off})
@@ -252,8 +255,8 @@ func asJSON(rule any) plans.OwnValue {
 	return plans.OwnValue(text)
 }
 
-// value returns what is declared for a key. A topic's block declares all configs of the topic, so a config
-// that it does not name has the value plans.Absent. The same is true for a block of plain values.
+// value returns what is declared for a key. If a topic's block leaves out a config, the value is plans.Absent, unless
+// ballast does not manage that config. The same is true for a block of plain values, such as a quota.
 func (d *declarations) value(key plans.Key) value {
 	if !d.values[key].isDeclared() && d.declaresAbsent(key) {
 		return value{own: plans.Absent}
@@ -327,7 +330,7 @@ func hasSameBlock(name string, a, b *declarations) bool {
 func (d *declarations) leavesAlone(key plans.Key, base *declarations) bool {
 	acl := base.value(key).acl
 	isDeny := acl != nil && acl.Deny
-	return isDeny && !d.value(key).isDeclared() && d.isOfAbsentPrincipal(key)
+	return isDeny && !d.value(key).isDeclared() && d.isACLOfAbsentPrincipal(key)
 }
 
 // topicOf returns the topic that a key belongs to, or "" if it is not a topic's key.

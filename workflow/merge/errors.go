@@ -42,13 +42,13 @@ func ownErrors(base, head *Version) []diag.Diagnostic {
 	for _, d := range lists.Filter(base.Diagnostics, IsIsolated) {
 		hadErrors[d.Address] = true
 	}
-	isUnusable := len(SharedErrors(base.Loaded)) > 0
+	isBaseUnusable := len(SharedErrors(base.Loaded)) > 0
 	return lists.Filter(head.Diagnostics, func(d diag.Diagnostic) bool {
 		if !IsIsolated(d) {
 			return false
 		}
 		team := plans.Address(d.Address).Team(head.Desired)
-		teamWasBroken := hadErrors[string(plans.TeamAddress(team))] || (isUnusable && team != "")
+		teamWasBroken := hadErrors[string(plans.TeamAddress(team))] || (isBaseUnusable && team != "")
 		wasBroken := hadErrors[d.Address] || teamWasBroken
 		hasFolderChanged := base.folders[team] != head.folders[team]
 		return !wasBroken || hasFolderChanged
@@ -56,7 +56,7 @@ func ownErrors(base, head *Version) []diag.Diagnostic {
 }
 
 // newWarnings returns the warnings that are new in the head, but outside of the plan's scope. A block that
-// has no effect changes no key, so without these warnings its author would not notice the mistake.
+// has no effect changes no setting, so it is not in the scope. Its author must still see the warning about it.
 func newWarnings(base, head *Version, scope plans.Scope, shown []diag.Diagnostic) []diag.Diagnostic {
 	identify := func(d diag.Diagnostic) [3]string { return [3]string{d.Address, d.File, d.Summary} }
 	isKnown := lists.Set(lists.Map(slices.Concat(base.Diagnostics, shown), identify))
@@ -71,7 +71,8 @@ func reasonOf(d diag.Diagnostic) string {
 	return strings.TrimRight(strings.TrimSuffix(d.Summary, ".")+". "+d.FullDetail(), ". \n")
 }
 
-// isOldUnreadFile reports whether a warning is about a file that is not read, and that the head has not touched.
+// isOldUnreadFile reports whether a warning is about a file that ballast does not read, and is not new. That means
+// that the base has the same warning. For a team's file, the team's folder must also be unchanged.
 func isOldUnreadFile(d diag.Diagnostic, base, head *Version) bool {
 	folder, _, _ := strings.Cut(strings.TrimPrefix(d.File, hclfile.TeamsFolder), "/")
 	isSame := func(old diag.Diagnostic) bool { return old.Code == d.Code && old.File == d.File }

@@ -25,7 +25,8 @@ func hold(k journal.OpenChange, cause journal.Cause, reason string) journal.Open
 func (c *change) holdConflict() {
 	if c.IsPending() {
 		c.OpenChange = hold(c.OpenChange, journal.CauseConflict, c.conflict)
-		// No later job could confirm a change without an old version, and a value without a block is no longer managed.
+		// The journal drops two kinds of conflict, because they could stay open forever. No later job could confirm a
+		// change without an old version. A value whose block was removed is no longer managed.
 		c.isReportedOnce = c.oldVersion == nil || c.isRemovedWithBlock()
 	}
 }
@@ -46,12 +47,12 @@ func (m *Merge) recheck(held, pending []*change, head *declarations) {
 	covered := coveredKeys(pending)
 	var rules []*change
 	for _, c := range held {
-		rejudged := *c
+		rejudged := *c // judge modifies the change, so it gets a copy.
 		rejudged.judge(head, m.Live)
 		c.verdict = conflicts // The change stays open, unless a case below or recheckRules closes it.
 		switch {
 		case head.source(c.Key, c.before) == nil: // Its declaration cannot be read, so it stays open.
-		case c.Field == plans.FieldAbsent:
+		case c.Field == plans.FieldAbsent: // This is an absent_principal block.
 			if !keepsAccess(c.Key, head, covered, m.Live) {
 				c.verdict = done
 			}
@@ -59,9 +60,9 @@ func (m *Merge) recheck(held, pending []*change, head *declarations) {
 			c.verdict = done
 		case c.isRemovedWithBlock(): // The value is no longer managed.
 			c.verdict = done
-		case c.revokes() && head.isOfAbsentPrincipal(c.Key): // The absent_principal block has a change of its own.
+		case c.revokes() && head.isACLOfAbsentPrincipal(c.Key): // The absent_principal block has a change of its own.
 			c.verdict = done
-		case !c.CanConflict():
+		case !c.CanConflict(): // The key has no live value to compare with.
 			rules = append(rules, c)
 		case c.Cause == journal.CauseConflict:
 			c.Reason = cmp.Or(rejudged.conflict, c.Reason)
@@ -80,7 +81,7 @@ func (m *Merge) recheckRules(rules []*change, head *declarations) {
 	p := planner.Make(desiredFor(rules, &head.Desired), m.Live, planner.Options{Scope: scope, OnlyEdits: true})
 	w, hasError := workOf(p), addressesWithErrors(p)
 	for _, c := range rules {
-		needsWork := w.byAddress[c.Address] || w.unfinished[c.Key] != ""
+		needsWork := w.causesEdits[c.Address] || w.unfinished[c.Key] != ""
 		const wholePlan plans.Address = ""
 		isUncertain := hasError[c.Address] || hasError[wholePlan]
 		if !needsWork && !isUncertain {

@@ -62,7 +62,7 @@ func (c *change) judge(head *declarations, live *state.Snapshot) {
 	switch {
 	case c.Field == plans.FieldACL:
 		c.judgeACL(head, live)
-	case isKnownValue(c.Key):
+	case isKnownValue(c.Key): // This is a plain value, such as a quota.
 		c.judgeValue(live)
 	case c.Field == plans.FieldAbsent:
 		c.judgeAbsentPrincipal(live)
@@ -95,7 +95,8 @@ func (c *change) judgeTopic(head *declarations, live *state.Snapshot) {
 	name := topicOf(c.Key)
 	t, now := live.Topic(name), c.Read(live)
 	hasSingleLiveValue := now.Value != ""
-	setsValue := c.CanConflict() && c.target.own != plans.Absent
+	isStoredInCluster := c.CanConflict() // A placement rule, for example, is not.
+	setsValue := isStoredInCluster && c.target.own != plans.Absent
 	switch {
 	case now.IsUnknown():
 		c.wait(now.WhyUnknown)
@@ -135,13 +136,13 @@ func (c *change) compare(live, target plans.OwnValue) {
 	switch {
 	case c.Same(live, target):
 		c.verdict = done
-	case !c.IsPending(): // A held change is never written.
+	case !c.IsPending(): // The change is held, so it is reported but never written.
 		c.refuse(c.DescribeDifference(live, target))
 	case !c.expects(live):
 		words := c.ShowApart(append([]plans.OwnValue{live}, c.Expected...)...)
 		found, expected := words[0], words[1:]
 		c.refuseUnexpected("it is "+found, expected)
-	case len(c.expiredRequests) > 0:
+	case len(c.expiredRequests) > 0: // An earlier run has sent the target, too long ago to send it again.
 		c.markPossiblyReverted("it is " + c.showLive(live))
 	default:
 		c.verdict = writes
@@ -184,11 +185,11 @@ func (c *change) judgeFactor(t *state.Topic, block *config.Topic) {
 		p := &t.Partitions[i]
 		_, wasClosed := slices.BinarySearch(closed, p.ID)
 		isPinned := block != nil && block.Replicas.Pin[p.ID] != nil
-		hasTarget := factor == c.target.own
+		hasTargetFactor := factor == c.target.own
 		isOpen := false
 		switch {
 		case isPinned: // A pin decides the number of replicas by itself.
-		case hasTarget: // The partition is done, unless its move to the target is still in progress.
+		case hasTargetFactor: // The partition is done, unless its move to the target is still in progress.
 			isOpen = p.InFlight() && !wasClosed
 		case wasClosed, !c.IsPending(): // No run writes a closed partition, or a held change.
 			differing = append(differing, p.ID)

@@ -12,6 +12,8 @@ import (
 // This file keeps a merge from deleting records that its review could not show. A review sees only git and an
 // older snapshot. So consent is not enough to delete records. The live value must also be the one that git
 // declares, and the topic must have no errors in the head.
+//
+// A limit is a setting that can delete records, such as retention.ms.
 
 // setsLimit reports whether the change sets a topic config or a broker default that can delete records.
 func (c *change) setsLimit() bool {
@@ -28,7 +30,7 @@ func (c *change) wouldDeleteRecords(live *state.Snapshot) bool {
 	if !c.setsLimit() {
 		return false
 	}
-	if c.Field == plans.FieldValue {
+	if isBrokerDefault := c.Field == plans.FieldValue; isBrokerDefault {
 		_, isRead := live.ValuesOf(entityOf(c.Key))
 		return isRead && len(inheritedEdits([]*change{c}, live)[0].Losses) > 0
 	}
@@ -55,7 +57,7 @@ func refuseUnexpectedLosses(changes []*change, base, head *declarations, live *s
 	}
 	inheritance := state.NewInheritance(live)
 	for _, limits := range writtenLimits(changes) {
-		if limits[0].Field == plans.FieldValue {
+		if areBrokerDefaults := limits[0].Field == plans.FieldValue; areBrokerDefaults {
 			refuseUnexpectedDefaults(limits, live)
 		}
 		t := live.Topic(topicOf(limits[0].Key))
@@ -70,9 +72,9 @@ func refuseUnexpectedLosses(changes []*change, base, head *declarations, live *s
 			}
 			isReset := c.target.own == plans.Absent
 			dependsOnDefault := override == plans.Absent || isReset
-			adoptsOtherValue := isNewBlock[c.Address] && !c.Same(override, c.before.own)
+			newBlockFindsOtherValue := isNewBlock[c.Address] && !c.Same(override, c.before.own)
 			switch {
-			case !c.before.isDeclared(), adoptsOtherValue:
+			case !c.before.isDeclared(), newBlockFindsOtherValue:
 				c.refuseLoss("the topic already exists, and the config is "+c.showLive(override), loss)
 			case dependsOnDefault && isDefaultUnexpected(c.Item, base, head, live):
 				c.refuseLoss("its default is not as broker_defaults declares", loss)
@@ -137,7 +139,8 @@ func deferUnreadableLosses(changes []*change, head *Version, live *state.Snapsho
 	}
 	mustWait := func(edit plans.ValueEdit) bool { return slices.ContainsFunc(edit.Losses, isUnreadable) }
 	for _, limits := range writtenLimits(changes) {
-		if limits[0].Field != plans.FieldValue || !slices.ContainsFunc(inheritedEdits(limits, live), mustWait) {
+		areBrokerDefaults := limits[0].Field == plans.FieldValue
+		if !areBrokerDefaults || !slices.ContainsFunc(inheritedEdits(limits, live), mustWait) {
 			continue
 		}
 		for _, c := range limits { // Retention configs can depend on each other.

@@ -64,6 +64,7 @@ func (c *change) note(cause journal.Cause, reason string, live *state.Snapshot) 
 		n.Key = shownKey(c.Key, live)
 		n.Own = n.Own || c.Started
 	} else if c.target.isDeclared() && !c.removesPartitions(live) {
+		// No job retries this change, but a person can apply it by hand.
 		n.Target = shownKey(c.Key, live).Target()
 		if c.wouldDeleteRecords(live) {
 			n.Reason += ". Overwriting it deletes records, which needs allow_data_loss in its block"
@@ -93,7 +94,7 @@ func (n *Notes) addOnce(note Note) {
 
 // errorNotes returns one note for each team, topic or principal that has errors in the head.
 func errorNotes(base, head *Version) (n Notes) {
-	added := lists.Set(lists.Map(ownErrors(base, head), func(d diag.Diagnostic) string { return d.Address }))
+	hasOwnError := lists.Set(lists.Map(ownErrors(base, head), func(d diag.Diagnostic) string { return d.Address }))
 	noted := map[string]bool{}
 	for _, d := range head.Diagnostics {
 		if IsIsolated(d) && !noted[d.Address] {
@@ -104,7 +105,7 @@ func errorNotes(base, head *Version) (n Notes) {
 			}
 			reason += ". Its changes wait until a merge fixes that"
 			key := plans.Key{Address: addressOf(d)}
-			n = append(n, Note{Key: key, Label: Unreadable, Reason: reason, Own: added[d.Address]})
+			n = append(n, Note{Key: key, Label: Unreadable, Reason: reason, Own: hasOwnError[d.Address]})
 		}
 	}
 	return n
@@ -132,20 +133,20 @@ func droppedNotes(keys []plans.Key) Notes {
 func (n *Notes) AddDrift(p, drift *plans.Plan, all bool) {
 	noted := map[plans.Key]bool{}
 	for _, note := range *n {
-		noted[note.Key] = note.Label != Dropped
+		noted[note.Key] = note.Label != Dropped // The key of a dropped change can still get a note about drift.
 	}
 	for e := range drift.Edits() {
 		note := Note{Key: e.Key, Label: Drift, Reason: e.DescribeDifference(e.Own())}
-		isSurplus := e.ACL != nil && e.After == plans.Absent
+		isUndeclaredACL := e.ACL != nil && e.After == plans.Absent
 		isPartOfCreation := e.Change != nil && e.Change.Action == plans.Create && e.Field != plans.FieldExists
-		isWanted := all || (isSurplus && p.Scope.Has(e.Address))
+		isWanted := all || (isUndeclaredACL && p.Scope.Has(e.Address))
 		switch {
 		case p.Scope.Covers(&e), !isWanted:
 			continue
-		case isSurplus:
+		case isUndeclaredACL:
 			note.Reason = "no merge has declared it, so only a plain apply revokes it"
 		case isPartOfCreation:
-			continue
+			continue // A missing topic gets one note, instead of one for each of its settings.
 		case e.Assignment != nil || e.LogDirMove != nil:
 			note.Item, note.Reason = "", "some are not placed as declared"
 		}
@@ -177,10 +178,10 @@ func (n Notes) With(label Label) Notes {
 func (n Notes) Unmet(p *plans.Plan) []plans.Unmet {
 	unmet := lists.Filter(p.Unmet, func(u plans.Unmet) bool { return u.State == plans.Exempt })
 	isBlocked := workOf(p).blocked
-	isPartial := lists.Set(lists.Map(p.Unmet, func(u plans.Unmet) plans.Key { return u.Key }))
+	isUnmetInPlan := lists.Set(lists.Map(p.Unmet, func(u plans.Unmet) plans.Key { return u.Key }))
 	for _, note := range n.Own() {
 		u := plans.Unmet{Key: note.Key, State: plans.Blocked, Reason: phrase.JoinLines(note.Reason)}
-		needsOnlyTime := isPartial[note.Key] && !isBlocked[note.Key]
+		needsOnlyTime := isUnmetInPlan[note.Key] && !isBlocked[note.Key]
 		if note.Label == Pending && needsOnlyTime {
 			u.State = plans.Waiting
 		}

@@ -115,12 +115,15 @@ type reviewer struct {
 // planning from it would show a loss that cannot happen. lossOf uses the value in the base instead. Harmful
 // adoptions (see adoption.go) are not planned either.
 func (r *reviewer) planAnyway(c *change) {
-	if c.isHarmfulAdoption || (c.conflict != "" && c.setsLimit()) {
+	conflicts := c.conflict != ""
+	conflictCanDeleteRecords := conflicts && c.setsLimit()
+	if c.isHarmfulAdoption || conflictCanDeleteRecords {
 		return
 	}
-	exists := r.live.Topic(topicOf(c.Key)) != nil || c.Field == plans.FieldValue
-	mayStopWaiting := c.verdict == waits && (c.target.isDeclared() || exists)
-	mayStopConflicting := c.conflict != "" && exists && c.Field != plans.FieldExists
+	needsNoTopic := c.Field == plans.FieldValue // This is a plain value, such as a quota.
+	hasResourceToChange := !r.lacksTopic(c) || needsNoTopic
+	mayStopWaiting := c.verdict == waits && (c.target.isDeclared() || hasResourceToChange)
+	mayStopConflicting := conflicts && hasResourceToChange && c.Field != plans.FieldExists
 	if mayStopWaiting || mayStopConflicting {
 		c.verdict = writes
 		c.Closed = nil
@@ -160,11 +163,13 @@ func (r *reviewer) listKeys(changes []*change) {
 func (r *reviewer) isListed(c *change, addsOrRemovesBlock, loses bool) bool {
 	switch {
 	case c.Field == plans.FieldConsent:
-		// Consent usually comes with a change that has a line already: a new block, or a config that deletes records.
+		// Consent is an attribute such as allow_data_loss. It usually comes with a change that has a line already: a
+		// new block, or a config that deletes records.
 		comesWithLosingConfig := c.Item == allowDataLoss && len(r.losses[c.Address]) > 0
 		comesWithOtherLine := addsOrRemovesBlock || comesWithLosingConfig
-		// It still needs a line if no other line shows its loss. allow_data_loss can release pending changes, which have
-		// no line. And a block without an old version may have no line either.
+		// In two cases, the other lines may not show the loss:
+		//   - allow_data_loss lets the pending changes of earlier merges go ahead. Those have no line.
+		//   - The block's old declaration is unknown, so the block itself may have no line.
 		isOnlySignOfLoss := loses && (c.Item == allowDataLoss || c.oldVersion == nil)
 		return !comesWithOtherLine || isOnlySignOfLoss
 	case c.isUnexpectedLoss, c.isHarmfulAdoption:
@@ -271,7 +276,7 @@ func (r *reviewer) warnOfBase(pr *PullRequest, changes []*change) {
 	const withSnapshot = "The snapshot names no applied commit that ballast can use instead, " +
 		"so this review compares with the snapshot. " +
 		"Removals are not shown: the merge can also revoke ACLs and reset configs."
-	var commits []string
+	var commits []string // The review compares with these commits in place of the target.
 	for _, c := range changes {
 		if c.oldVersion != nil && c.oldVersion != pr.Target {
 			commits = append(commits, c.oldVersion.Commit)
@@ -283,8 +288,8 @@ func (r *reviewer) warnOfBase(pr *PullRequest, changes []*change) {
 		r.warn("", "base_unreadable", "This configuration cannot be read in the base commit", withSnapshot)
 	case len(unknown) > 0:
 		r.warn("", "base_unreadable", "In the base branch, ballast cannot read "+phrase.List("%s", unknown), withSnapshot)
-	case pr.Base[0] != pr.Target:
-		commits = append(commits, pr.Base[0].Commit)
+	case pr.Base.latest() != pr.Target: // The whole target commit is unusable.
+		commits = append(commits, pr.Base.latest().Commit)
 	}
 	if len(commits) > 0 {
 		r.warn("", "base_replaced", "This review also shows earlier merges that are not applied yet",
@@ -297,6 +302,7 @@ func (r *reviewer) warnOfBase(pr *PullRequest, changes []*change) {
 func (r *reviewer) checkNextJob(pr *PullRequest) {
 	lacksID := func(d *config.Desired) bool { return len(d.Identities) > 1 && d.Identity().ID == "" }
 	base, head := pr.Base.latest(), pr.Head.Desired
+	// CI jobs can only be applying merges already if the base branch has a configuration.
 	hasJobs := base != nil && !base.IsEmpty()
 	alreadyLackedID := hasJobs && lacksID(base.Desired)
 	if lacksID(head) && !alreadyLackedID {

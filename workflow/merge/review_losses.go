@@ -41,7 +41,7 @@ func (r *reviewer) lossOf(c *change) string {
 		return allRecords
 	case c.Field == plans.FieldConsent && topicOf(c.Key) != "":
 		return r.lossByNewConsent(c)
-	case c.setsLimit():
+	case c.setsLimit(): // It sets a config that can delete records, such as retention.ms.
 		return r.configLoss(c)
 	}
 	return ""
@@ -95,7 +95,8 @@ func (r *reviewer) lossByNewConsent(c *change) string {
 	name := topicOf(c.Key)
 	live, block := r.live.Topic(name), r.head.Topic(name)
 	isDeclaredAbsent := block == nil
-	isNewBlock := r.base.Topic(name) == nil && c.oldVersion != nil
+	isOldDeclarationKnown := c.oldVersion != nil // Otherwise, errors in the base can hide an existing block.
+	isNewBlock := r.base.Topic(name) == nil && isOldDeclarationKnown
 	switch {
 	case isDeclaredAbsent && live != nil && live.Size().Known:
 		return allRecords + " (" + findings.SizeWords(live) + ")"
@@ -159,6 +160,7 @@ func (r *reviewer) reset(name string) plans.ConfigChange {
 	key, _ := topicconfig.KnownKey(name)
 	if defaults := r.base.ValueBlock(state.Entity{Block: state.BrokerDefaults.Block}); defaults != nil {
 		if text, isDeclared := defaults.Values[key.Broker]; isDeclared {
+			// Pass the default as the topic's own value. A transition would take an inherited value from the snapshot.
 			return plans.ConfigChange{Name: name, After: &text, AfterSource: state.SourceTopic}
 		}
 	}
@@ -188,8 +190,8 @@ func (r *reviewer) inheritedLoss(c *change) string {
 	var losses []string
 	for _, v := range written.Values {
 		wasPending := !r.editsDefault(plans.ValueKey(entity, v.Name))
-		isReleased := givesConsent && wasPending && block.AllowDataLoss.Allows(v.Name, v.After)
-		if len(v.Losses) > 0 && (v.Name == c.Item || isReleased) {
+		isNewlyAllowed := givesConsent && wasPending && block.AllowDataLoss.Allows(v.Name, v.After)
+		if len(v.Losses) > 0 && (v.Name == c.Item || isNewlyAllowed) {
 			losses = append(losses, v.LossWords())
 		}
 	}
@@ -246,7 +248,8 @@ func (r *reviewer) isAllowed(c *change) bool {
 // retention of 1 day, and a later merge has raised it to 7 days. A change back to 1 day matches the snapshot, but
 // deletes records.
 func (r *reviewer) declaresFixByHand(c *change) bool {
-	if !c.setsLimit() || c.verdict != done {
+	matchesSnapshot := c.verdict == done
+	if !c.setsLimit() || !matchesSnapshot {
 		return false
 	}
 	if c.Field == plans.FieldConfig && r.lacksTopic(c) {
@@ -297,8 +300,8 @@ func (r *reviewer) warnOfReusedConsent(address plans.Address, needed config.Cons
 	})
 }
 
-// checkUnexpectedLosses adds an error for each change that conflicts because it would delete records, and has no
-// consent either. Its author did not know of the loss, and consent alone would not help.
+// checkUnexpectedLosses adds an error for each change that would unexpectedly delete records, and has no consent.
+// The merge refuses such a change as a conflict, so adding consent alone would not help.
 func (r *reviewer) checkUnexpectedLosses(changes []*change) {
 	const advice = "Declare the live value first. Then change it, with allow_data_loss."
 	for _, c := range changes {

@@ -30,12 +30,14 @@ func (r *reviewer) releasedLosses(pr *PullRequest, changes []*change, makePlan P
 	}
 	scope := plans.Only(lists.Map(outstanding, func(c *change) plans.Address { return c.Address })...)
 	removedObstacles := r.removedObstacles(makePlan, scope)
+	// The declarations of these topics have errors in the target commit, which the pull request corrects.
 	newlyReadable := lists.Filter(r.live.Topics, func(t state.Topic) bool {
 		return !pr.Target.canReadTopic(t.Name) && pr.Head.canReadTopic(t.Name)
 	})
 	return lists.Filter(outstanding, func(c *change) bool {
-		name := topicOf(c.Key) // The name is "" for the broker defaults, which any topic can inherit.
-		isAffected := func(t state.Topic) bool { return name == "" || name == t.Name }
+		name := topicOf(c.Key)
+		isOfBrokerDefaults := name == "" // Any topic can inherit them.
+		isAffected := func(t state.Topic) bool { return isOfBrokerDefaults || name == t.Name }
 		wasInTheWay := func(o obstacle) bool { return o.address == "" || o.address == c.Address }
 		repairsDeclaration := slices.ContainsFunc(newlyReadable, isAffected)
 		removesObstacle := slices.ContainsFunc(removedObstacles, wasInTheWay)
@@ -62,7 +64,7 @@ type obstacle struct {
 // obstacles returns what keeps the declarations in a scope from being applied, in any order.
 func (d *declarations) obstacles(makePlan Planner, scope plans.Scope) (found []obstacle) {
 	p := makePlan(&d.Desired, scope)
-	needsConsent := func(address plans.Address, needed config.Consent) {
+	addMissingConsent := func(address plans.Address, needed config.Consent) {
 		for key, value := range needed.Values {
 			if !d.consentAt(address).Allows(key, value) {
 				found = append(found, obstacle{address, key + " lacks consent"})
@@ -70,10 +72,10 @@ func (d *declarations) obstacles(makePlan Planner, scope plans.Scope) (found []o
 		}
 	}
 	for _, c := range plans.ChangesWithoutConsent(p) {
-		needsConsent(plans.TopicAddress(c.Topic), c.NeededConsent())
+		addMissingConsent(plans.TopicAddress(c.Topic), c.NeededConsent())
 	}
 	for _, c := range plans.ValueChangesWithoutConsent(p) {
-		needsConsent(plans.EntityAddress(c.Entity), c.NeededConsent())
+		addMissingConsent(plans.EntityAddress(c.Entity), c.NeededConsent())
 	}
 	for _, problem := range p.Diagnostics {
 		if problem.Severity == diag.SeverityError {

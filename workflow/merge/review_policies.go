@@ -18,10 +18,10 @@ import (
 func (r *reviewer) checkPolicies() {
 	checks := r.changedPolicyChecks()
 	after := planner.FailuresAsDeclared(&r.head.Desired, r.live, checks)
-	checks = lists.Filter(checks, func(check planner.PolicyCheck) bool { return len(after[check]) > 0 })
-	before := planner.FailuresAsDeclared(&r.base.Desired, r.live, checks)
+	failing := lists.Filter(checks, func(check planner.PolicyCheck) bool { return len(after[check]) > 0 })
+	before := planner.FailuresAsDeclared(&r.base.Desired, r.live, failing)
 	var added []diag.Diagnostic
-	for _, check := range checks {
+	for _, check := range failing {
 		becomesError := diag.HasErrors(after[check]) && !diag.HasErrors(before[check])
 		if len(before[check]) == 0 || becomesError {
 			added = append(added, after[check]...)
@@ -48,7 +48,8 @@ func (r *reviewer) changedPolicyChecks() (checks []planner.PolicyCheck) {
 			if policy.OfPlan || !policy.Applies(t.Name) {
 				continue
 			}
-			if (exists && isRedeclared) || isBlockChanged["policy "+strconv.Quote(policy.Name)] {
+			isPolicyChanged := isBlockChanged["policy "+strconv.Quote(policy.Name)]
+			if (exists && isRedeclared) || isPolicyChanged {
 				checks = append(checks, planner.PolicyCheck{Policy: policy.Name, Topic: t.Name})
 			}
 		}

@@ -23,7 +23,8 @@ func (pr *PullRequest) CatchUp(makePlan Planner) *state.Snapshot {
 	}
 	base := declare(pr.Base)
 	changes := lists.Filter((&Merge{Live: pr.Live}).newChanges(applied, base), func(c *change) bool {
-		return c.CanConflict() || c.Field == plans.FieldAbsent
+		hasLiveValue := c.CanConflict() // Only a value in the cluster can conflict. Drains and balancing have none.
+		return hasLiveValue || c.Field == plans.FieldAbsent
 	})
 	if len(changes) == 0 {
 		return pr.Live
@@ -39,8 +40,8 @@ func (pr *PullRequest) CatchUp(makePlan Planner) *state.Snapshot {
 // that cluster, and beforeJob from Live.
 //
 // CatchUp assumes that a job has applied the earlier merges, but that job may not have run yet. One job would then
-// apply them together with the pull request. An error that would not occur in that case becomes a warning. For example,
-// a pull request can take back an increase of partitions, as long as no job has applied the increase.
+// apply them together with the pull request. So an error becomes a warning if it occurs only after the earlier job.
+// For example, a pull request can take back an increase of partitions, as long as no job has applied the increase.
 func (pr *PullRequest) ReviewAfterJob(assumed *state.Snapshot, afterJob, beforeJob Planner) *plans.Plan {
 	after := *pr
 	after.Live = assumed
@@ -80,7 +81,8 @@ func (pr *PullRequest) uncertainErrors(p *plans.Plan, beforeJob Planner) []diag.
 	isCertain := addressesWithErrors(together.Review(beforeJob))
 	head := declare(Versions{pr.Head})
 	for _, k := range p.Review.Keys {
-		if k.Loss != "" && differs(k.Key, applied, head) {
+		deletesRecords := k.Loss != ""
+		if deletesRecords && differs(k.Key, applied, head) {
 			isCertain[k.Address] = true
 		}
 	}

@@ -79,7 +79,8 @@ func ReadSkipped(
 // advanceTo adds the steps of the next commit. It keeps only those earlier versions that are still needed.
 func (s *Skipped) advanceTo(v *Version) {
 	needed := lists.Filter(s.last.versions, func(old *Version) bool {
-		return old == s.last.versions.latest() || s.last.used[old] != nil
+		suppliesDeclarations := s.last.used[old] != nil
+		return old == s.last.versions.latest() || suppliesDeclarations
 	})
 	next := declare(slices.Concat(Versions{v}, needed))
 	for _, key := range diff(s.last, next, &state.Snapshot{}) {
@@ -108,7 +109,8 @@ func (s *Skipped) changes(others []*change, head *declarations, live *state.Snap
 			last := s.lastStep(key)
 			last.record.Opened = now.UTC()
 			wasAllowACL := last.before.acl != nil && !last.before.acl.Deny
-			removesGrant := note.Own && wasAllowACL
+			failsJob := note.Own // For an ACL, only a note from missedUndo does.
+			removesGrant := failsJob && wasAllowACL
 			skipped = append(skipped, skippedChange(last.record, note, removesGrant))
 		}
 	}
@@ -121,9 +123,11 @@ func (s *Skipped) lastStep(key plans.Key) step {
 	return steps[len(steps)-1]
 }
 
-// skippedChange returns a change that is reported with a note, and never written.
+// skippedChange returns a change that is reported with a note, and never written. If note.Own is set, the change
+// makes the job fail.
 func skippedChange(k journal.OpenChange, note Note, removesGrant bool) *change {
-	removesAccess := removesGrant || k.Field == plans.FieldAbsent
+	isAbsentPrincipal := k.Field == plans.FieldAbsent
+	removesAccess := removesGrant || isAbsentPrincipal
 	return &change{
 		OpenChange:     hold(k, journal.CauseSkipped, note.Reason),
 		verdict:        conflicts,
@@ -156,7 +160,7 @@ func (s *Skipped) missedUndo(key plans.Key, head *declarations, live *state.Snap
 	// Judging has set c.Expected to the live value, so c.expects compares with the cluster. A live value that no
 	// skipped commit declares is ordinary drift.
 	startsFromLiveValue := func(st step) bool {
-		hasOldValue := st.before.isDeclared() || key.Field == plans.FieldACL
+		hasOldValue := st.before.isDeclared() || key.Field == plans.FieldACL // An undeclared ACL counts as absent.
 		return hasOldValue && c.expects(cmp.Or(st.before.own, plans.Absent))
 	}
 	isRemoval := c.revokes() || c.isRemovedWithBlock() || (c.stopsDrain() && isCordoned(key, live))
@@ -191,14 +195,16 @@ func (s *Skipped) withdrawn(key plans.Key, covered map[plans.Key]bool, live *sta
 		if !st.isOutstanding(key, s.last, covered, live) {
 			break
 		}
-		isRemoval := isDeletion || key.Field == plans.FieldAbsent
+		isAbsentPrincipal := key.Field == plans.FieldAbsent
+		isRemoval := isDeletion || isAbsentPrincipal
 		declares := "changes it"
 		if isRemoval {
 			declares = "declares it absent"
 		}
 		reason := fmt.Sprintf("commit %.12s %s, and was undone before a job applied it", st.commit, declares)
 		// Only a missed removal fails the job, and only if the head does not declare the key again.
-		return Note{Key: key, Own: isRemoval && !isStillDeclared, Reason: reason + ". " + mergeAgain}
+		failsJob := isRemoval && !isStillDeclared
+		return Note{Key: key, Own: failsJob, Reason: reason + ". " + mergeAgain}
 	}
 	return Note{}
 }
@@ -221,7 +227,8 @@ func (st step) isOutstanding(key plans.Key, head *declarations, covered map[plan
 		isOnBroker := func(t state.Topic) bool { return t.HasReplicasOn(id) }
 		return st.after.own == on && slices.ContainsFunc(live.Topics, isOnBroker)
 	}
-	return key.CanConflict() && st.judged(key, head, live).isDue()
+	hasLiveValue := key.CanConflict()
+	return hasLiveValue && st.judged(key, head, live).isDue()
 }
 
 // keepsAccess reports whether the principal of a key can have ALLOW rules or quotas that the head does not
@@ -262,12 +269,13 @@ func (m *Merge) abandoned(changes []*change, head *declarations) (skipped []*cha
 		wasPending[k.Key] = true
 	}
 	for _, c := range changes {
-		wasRemoval := c.Field == plans.FieldAbsent || (c.Field == plans.FieldExists && c.before.own == plans.Absent)
-		isAbandoned := wasRemoval && wasPending[c.Key] && !c.target.isDeclared()
+		wasAbsentPrincipal := c.Field == plans.FieldAbsent
+		wasAbsentTopic := c.Field == plans.FieldExists && c.before.own == plans.Absent
+		isAbandoned := (wasAbsentPrincipal || wasAbsentTopic) && wasPending[c.Key] && !c.target.isDeclared()
 		if !isAbandoned {
 			continue
 		}
-		removal := step{after: c.before}
+		removal := step{after: c.before} // This is the step that once added the block.
 		if removal.isOutstanding(c.Key, head, nil, m.Live) {
 			note := Note{Reason: "its removal was still pending, and is no longer declared. " + mergeAgain}
 			const removesGrant = false // The key is that of a whole topic or principal, not of an ACL.

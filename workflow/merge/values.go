@@ -38,8 +38,8 @@ func entityOf(key plans.Key) state.Entity {
 // isKnownValue reports whether a key belongs to a plain value that this version of ballast knows.
 func isKnownValue(key plans.Key) bool { return key.Field == plans.FieldValue && key.IsKnown() }
 
-// declaresAbsent reports whether leaving a plain value out of its block means that the value must be removed
-// from the cluster. It returns false if the block does not exist.
+// declaresAbsent reports whether a plain value must be removed from the cluster if its block does not
+// set it. It returns false if the block does not exist.
 func (d *declarations) declaresAbsent(key plans.Key) bool {
 	return isKnownValue(key) && d.ValueBlock(entityOf(key)) != nil && entityOf(key).Kind().Removes(key.Item)
 }
@@ -81,8 +81,8 @@ func (c *change) judgeAbsentPrincipal(live *state.Snapshot) {
 	}
 }
 
-// isOfAbsentPrincipal reports whether a key is an ACL of a principal that is declared absent.
-func (d *declarations) isOfAbsentPrincipal(key plans.Key) bool {
+// isACLOfAbsentPrincipal reports whether a key is an ACL of a principal that is declared absent.
+func (d *declarations) isACLOfAbsentPrincipal(key plans.Key) bool {
 	g, _ := key.Address.Grantee()
 	return key.Field == plans.FieldACL && d.AbsentPrincipal(g.Principal) != nil
 }
@@ -92,7 +92,7 @@ func (d *declarations) isCoveredByAbsentPrincipal(key plans.Key) bool {
 	if isKnownValue(key) {
 		return d.AbsentPrincipal(entityOf(key).Principal()) != nil
 	}
-	return d.isOfAbsentPrincipal(key)
+	return d.isACLOfAbsentPrincipal(key)
 }
 
 // withRemovedBlocks returns the blocks of plain values, plus an empty block for each one that a change has
@@ -102,6 +102,7 @@ func withRemovedBlocks(blocks []config.ValueBlock, changes []*change) []config.V
 	for _, c := range lists.Filter(changes, (*change).isRemovedWithBlock) {
 		blocks = append(blocks, config.ValueBlock{Entity: entityOf(c.Key)})
 	}
+	// If an entity has both a declared and an empty block, the declared one stays first and is kept.
 	slices.SortStableFunc(blocks, func(a, b config.ValueBlock) int { return a.Compare(b.Entity) })
 	return slices.CompactFunc(blocks, func(a, b config.ValueBlock) bool { return a.Entity == b.Entity })
 }

@@ -62,8 +62,8 @@ func NewVersion(commit, dir string, loaded *config.Loaded, folders map[string]st
 	return v
 }
 
-// Reader evaluates the configuration in a directory of a commit. The argument named only is the part that the
-// Reader must evaluate, but it can evaluate more. Errors in the configuration are returned as diagnostics of
+// Reader evaluates the configuration in a directory of a commit. It must evaluate at least the given part.
+// The zero Part stands for the whole configuration. Errors in the configuration are returned as diagnostics of
 // the version. The error wraps ErrUnusableCommit if the commit cannot be used.
 type Reader func(commit, dir string, only config.Part) (*Version, error)
 
@@ -114,7 +114,7 @@ func (v *Version) canReadGrant(acl state.ACL, block config.Grantee) bool {
 	if !v.canReadBlock(block) {
 		return false
 	}
-	if block.Team == "" {
+	if block.Team == topFolder {
 		return true
 	}
 	if len(v.brokenBlocks) == 0 { // This is a shortcut for the case that only whole teams have errors.
@@ -179,7 +179,7 @@ func ReadBase(first *Version, lastApplied []state.AppliedCommit, read Reader) (b
 		}
 		// The last applied commit can fill in for any team, but an older commit only for the teams that it lists.
 		only := config.Part{Team: first.needsTeam}
-		if i > 0 {
+		if isOlderCommit := i > 0; isOlderCommit {
 			only.Team = func(t *config.Team) bool { return slices.Contains(applied.Teams, t.Name) }
 		}
 		v, err := read.usable(applied.Commit, applied.Dir, only)
@@ -245,7 +245,7 @@ type combination struct {
 	used map[*Version][]string
 }
 
-// topFolder stands for the top folder among the names of teams in combination.used.
+// topFolder stands for the top folder in place of a team's name.
 const topFolder = ""
 
 // combine returns what the versions declare together.
@@ -287,7 +287,7 @@ func (c *combination) addTeams() {
 			}
 			if v.canReadTeam(team) {
 				team.Broken = false
-				c.use(v, topFolder)
+				c.use(v, topFolder) // This keeps v in use even if it has no related team.
 			}
 		}
 	}
@@ -325,7 +325,7 @@ func (c *combination) addTopics() {
 	c.Broken = lists.SortedUnique(append(c.Broken, newlyBroken...))
 }
 
-// useForTopic is use for the team that owns a topic in v.
+// useForTopic records that v fills in for the team that owns a topic in v.
 func (c *combination) useForTopic(v *Version, name string) {
 	if v != c.versions.latest() { // This saves looking up the team of most topics.
 		c.use(v, v.Desired.TeamOf(name))
@@ -394,5 +394,5 @@ func (c *combination) unknownIn(head *Version) (addresses []plans.Address) {
 			addresses = append(addresses, plans.AccessAddress(blockOf(p)))
 		}
 	}
-	return plans.Only(addresses...).Addresses
+	return plans.Only(addresses...).Addresses // plans.Only sorts them and removes duplicates.
 }

@@ -21,7 +21,8 @@ func deferUnreadable(changes []*change, head *declarations) {
 		source := head.source(c.Key, c.before)
 		isFromEarlierCommit := source != head.versions.latest()
 		mustWait := c.verdict == writes && (isFromEarlierCommit || c.awaitsRepair(head))
-		if source == nil || mustWait {
+		wasNeverReadable := source == nil
+		if wasNeverReadable || mustWait {
 			c.conflict = ""
 			c.wait(hasErrors)
 		}
@@ -38,7 +39,7 @@ const hasErrors = "its declaration, or the folder of its team, has errors"
 // every version. A revocation also waits if the ACL's declaration may just have moved into the block with
 // errors.
 func (c *change) awaitsRepair(head *declarations) bool {
-	if c.Field != plans.FieldACL || head.isOfAbsentPrincipal(c.Key) {
+	if c.Field != plans.FieldACL || head.isACLOfAbsentPrincipal(c.Key) {
 		return false
 	}
 	// Two blocks can declare the ACL: one in the folder of the team that owns the resource, and one in the top folder.
@@ -55,6 +56,7 @@ func (c *change) awaitsRepair(head *declarations) bool {
 	if !latest.canReadBlock(topBlock) {
 		return true
 	}
+	// The ACL can have moved into the team's block only if the team's files have changed and name the principal.
 	hasFolderChanged := c.oldVersion == nil || c.oldVersion.folders[teamBlock.Team] != latest.folders[teamBlock.Team]
 	return !latest.canReadBlock(teamBlock) && hasFolderChanged && latest.mentions(teamBlock)
 }
@@ -73,13 +75,14 @@ func (v *Version) mentions(g config.Grantee) bool {
 // yet are kept, since there is nothing to overwrite.
 func closeWithoutOldValue(changes []*change, live *state.Snapshot) {
 	for _, c := range changes {
-		if c.oldVersion != nil || c.verdict != writes || isOfMissingTopic(c.Key, live) {
+		isOldValueKnown := c.oldVersion != nil
+		if isOldValueKnown || c.verdict != writes || isOfMissingTopic(c.Key, live) {
 			continue
 		}
 		if c.CanConflict() {
 			c.refuse("it is not as declared, and no applied commit shows whether a merge or a person has caused that")
 		} else {
-			c.verdict = done
+			c.verdict = done // Changes such as drains have no live value that a person could have set.
 		}
 	}
 }

@@ -19,11 +19,11 @@ type work struct {
 	factorAfter map[journal.Request]int
 	// balance lists the copies that count towards max_copy in the balance block.
 	balance []journal.Copy
-	// byAddress marks the addresses that cause at least one edit of the plan.
-	byAddress map[plans.Address]bool
+	// causesEdits marks the addresses that cause at least one edit of the plan.
+	causesEdits map[plans.Address]bool
 	// copying marks the addresses that cause at least one copy.
 	copying map[plans.Address]bool
-	// unfinished has the reason for each key that the plan applies only in part.
+	// unfinished has the reason for each key that the plan applies only in part, or not at all.
 	unfinished map[plans.Key]string
 	// blocked marks the unfinished keys that need a person to act.
 	blocked map[plans.Key]bool
@@ -33,7 +33,7 @@ func workOf(p *plans.Plan) *work {
 	w := &work{
 		requests:    map[plans.Key][]journal.Request{},
 		factorAfter: map[journal.Request]int{},
-		byAddress:   map[plans.Address]bool{},
+		causesEdits: map[plans.Address]bool{},
 		copying:     map[plans.Address]bool{},
 		unfinished:  map[plans.Key]string{},
 		blocked:     map[plans.Key]bool{},
@@ -49,7 +49,7 @@ func workOf(p *plans.Plan) *work {
 	}
 	for e := range p.Edits() {
 		for i, cause := range e.Causes {
-			w.byAddress[cause] = true
+			w.causesEdits[cause] = true
 			causesCopy := i < e.Copies // The causes of the copies come first.
 			w.copying[cause] = w.copying[cause] || causesCopy
 		}
@@ -129,9 +129,9 @@ func (w *work) addBalance(e *plans.Edit) {
 // change expects in the cluster, because a run can be killed after the write and before recording it.
 func (c *change) start(w *work, head *declarations) {
 	c.Reason = w.unfinished[c.Key]
-	isPlannedInPart := c.Reason != ""
+	staysUnfinished := c.Reason != ""
 	c.Awaits = w.requests[c.Key]
-	if isPlannedInPart && c.Field == plans.FieldReplicationFactor {
+	if staysUnfinished && c.Field == plans.FieldReplicationFactor {
 		// A partition whose replication factor must wait can still move for another reason. That move must
 		// not count as completing the change.
 		reachesTarget := func(r journal.Request) bool { return plans.Number(w.factorAfter[r]) == c.target.own }
@@ -141,10 +141,11 @@ func (c *change) start(w *work, head *declarations) {
 		c.Awaits = w.requests[plans.Key{Address: c.Address, Field: plans.FieldExists}]
 	}
 	// The keys of brokers and of the balance have no requests, so only their edits show that the plan works on them.
-	causesEdits := topicOf(c.Key) == "" && w.byAddress[c.Address]
-	hasWorkInPlan := len(c.Awaits) > 0 || causesEdits
-	c.Started = !isPlannedInPart || hasWorkInPlan
-	c.Partial = isPlannedInPart || c.conflict != "" // The partitions that conflict keep the change open.
+	isTopicKey := topicOf(c.Key) != ""
+	hasWorkInPlan := len(c.Awaits) > 0 || (!isTopicKey && w.causesEdits[c.Address])
+	isWhollyLeftOut := staysUnfinished && !hasWorkInPlan
+	c.Started = !isWhollyLeftOut
+	c.Partial = staysUnfinished || c.conflict != "" // The partitions that conflict keep the change open.
 	c.Copying = c.Copying || (w.copying[c.Address] && c.canCopy(head))
 	if c.Key == plans.BalanceKey {
 		c.Copies = w.balance

@@ -196,7 +196,7 @@ func (c *Checkout) CommitsByTree(ctx context.Context, newest string) (map[string
 	for _, commit := range commits {
 		fmt.Fprintf(&names, "%s:./%s\n", commit, c.Dir)
 	}
-	// git answers each name with one line, which is the id, or says that the directory is missing.
+	// git answers each name with one line: either the tree's id, or a note that the directory is missing.
 	answers, err := c.runWith(ctx, strings.NewReader(names.String()), "cat-file", "--batch-check=%(objectname)")
 	byTree := map[string]string{}
 	for i, id := range strings.Split(string(answers), "\n") {
@@ -231,7 +231,7 @@ func (c *Checkout) MergedSince(ctx context.Context, ancestor string, dirs ...str
 	if err != nil {
 		return nil, err
 	}
-	// diff-tree prints the first commit of each pair that differs in the directories.
+	// Each pair is a commit and its parent. diff-tree prints the commit if the two differ in the directories.
 	args := append([]string{"diff-tree", "--stdin", "-r", "--no-patch", "--ignore-submodules=none", "--"}, dirs...)
 	changing, err := c.runWith(ctx, strings.NewReader(pairs), args...)
 	for _, commit := range slices.Backward(strings.Fields(string(changing))) {
@@ -247,12 +247,14 @@ func (c *Checkout) branchSince(ctx context.Context, ancestor string) (string, ma
 	if err != nil {
 		return "", nil, err
 	}
-	times, parents := map[string]time.Time{ancestor: {}}, map[string][]string{}
+	times := map[string]time.Time{ancestor: {}} // git does not list the ancestor itself, but containsAncestor needs it.
+	parents := map[string][]string{}
 	for line := range strings.Lines(out) {
 		fields := strings.Fields(line)
-		seconds, _ := strconv.ParseInt(fields[0], 10, 64) // git prints a number, also for a malformed date.
-		commit := fields[1]
-		times[commit], parents[commit] = time.Unix(seconds, 0), fields[2:]
+		timestamp, commit, ownParents := fields[0], fields[1], fields[2:]
+		seconds, _ := strconv.ParseInt(timestamp, 10, 64) // git prints a number, also for a malformed date.
+		times[commit] = time.Unix(seconds, 0)
+		parents[commit] = ownParents
 	}
 	// With --ancestry-path, git has listed only the commits that contain the ancestor.
 	containsAncestor := func(commit string) bool {

@@ -86,20 +86,21 @@ func (h *History) HasMoved(ctx context.Context, commit, dir string) (bool, error
 // whether the block was there. A block of another directory counts only if it has left that directory, and has
 // kept its label or its id.
 func (h *History) EarlierLabel(ctx context.Context, commit, dir string) (label string, found bool, err error) {
-	head, own := h.Latest.Desired.Identities, h.Latest.Desired.Identity()
+	headBlocks := h.Latest.Desired.Identities
+	own := h.Latest.Desired.Identity()
 	before, err := h.clusters(ctx, commit, h.Dir)
-	here, wasHere := head.Match(own, before)
+	inHeadDir, wasInHeadDir := headBlocks.Match(own, before)
 	if err != nil || dir == h.Dir {
-		return here.Label, wasHere, err
+		return inHeadDir.Label, wasInHeadDir, err
 	}
 	removed, err := h.removedClusters(ctx, commit, dir)
-	there, hasLeft := head.Match(own, removed)
-	keepsLabel := there.Label == own.Label
-	keepsID := own.ID != "" && there.ID == own.ID
+	inOtherDir, hasLeft := headBlocks.Match(own, removed)
+	keepsLabel := inOtherDir.Label == own.Label
+	keepsID := own.ID != "" && inOtherDir.ID == own.ID
 	// Two directories can manage one cluster under different labels. Deleting one of them must not count as a move to
 	// the other. So the id proves nothing if the head's directory already had the cluster.
-	isSameBlock := keepsLabel || (keepsID && !wasHere)
-	return there.Label, hasLeft && isSameBlock, err
+	isSameBlock := keepsLabel || (keepsID && !wasInHeadDir)
+	return inOtherDir.Label, hasLeft && isSameBlock, err
 }
 
 // removedClusters returns the cluster blocks that a directory has in a commit, but not in the head.
@@ -110,9 +111,9 @@ func (h *History) removedClusters(ctx context.Context, commit, dir string) (conf
 	}
 	after, err := h.clusters(ctx, h.Head, dir)
 	isRemoved := func(block config.Identity) bool {
-		_, hasID := after.WithID(block.ID)
+		_, idRemains := after.WithID(block.ID)
 		isSuccessor := func(later config.Identity) bool { return later.Label == block.Label && later.CouldBe(block) }
-		return !hasID && !slices.ContainsFunc(after, isSuccessor)
+		return !idRemains && !slices.ContainsFunc(after, isSuccessor)
 	}
 	return lists.Filter(before, isRemoved), err
 }
@@ -149,7 +150,8 @@ func (h *History) Find(ctx context.Context, commit, lastApplied string) (dir str
 	if err != nil {
 		return h.Dir, err
 	}
-	// If the directory already had files, a single cluster has not moved. One of several clusters can still have moved in.
+	// If the directory already had files and now has at most one cluster, the configuration was here all along.
+	// With several clusters, this one can have moved in from another directory.
 	if !files.isEmpty() && len(h.Latest.Clusters) <= 1 {
 		return h.Dir, nil
 	}
@@ -206,10 +208,10 @@ func (h *History) otherChangedDirs(ctx context.Context, commit string) ([]string
 		"diff-tree", "-r", "-z", "--name-only", "--no-renames", "--diff-filter=DM", commit, h.Head)
 	changed = lists.Filter(changed, func(name string) bool { return path.Ext(name) == ".hcl" })
 	changedDirs := lists.Map(changed, path.Dir)
-	dirs := lists.SortedUnique(append(changedDirs, h.Dir))
+	dirs := lists.SortedUnique(append(changedDirs, h.Dir)) // h.Dir is needed to recognize its teams' folders.
 	isOtherTopFolder := func(dir string) bool {
-		hasDirAsTeam := func(top string) bool { return strings.HasPrefix(dir, path.Join(top, hclfile.TeamsFolder)+"/") }
-		isTeamFolder := slices.ContainsFunc(dirs, hasDirAsTeam)
+		isTeamFolderOf := func(top string) bool { return strings.HasPrefix(dir, path.Join(top, hclfile.TeamsFolder)+"/") }
+		isTeamFolder := slices.ContainsFunc(dirs, isTeamFolderOf)
 		return dir != h.Dir && !isTeamFolder
 	}
 	return lists.Filter(dirs, isOtherTopFolder), err

@@ -51,7 +51,8 @@ func (c *Checkout) tree(ctx context.Context, commit, dir string) (*tree, error) 
 	}
 	t := &tree{objects: map[string]object{}, folders: map[string][]hclfile.Entry{}}
 	t.read = func(id string) ([]byte, error) { return c.blobs.read(ctx, c, id) }
-	if dir == "." {
+	isRoot := dir == "."
+	if isRoot { // ls-tree has no line for the root of the repository.
 		id, err := c.text(ctx, "rev-parse", "--verify", commit+"^{tree}")
 		if err != nil {
 			return nil, err
@@ -61,12 +62,13 @@ func (c *Checkout) tree(ctx context.Context, commit, dir string) (*tree, error) 
 	for _, line := range lines {
 		about, name, _ := strings.Cut(line, "\t")
 		fields := strings.Fields(about) // The fields are mode, type, id and size.
-		o := object{Entry: hclfile.Entry{Name: path.Base(name), Type: entryTypes[fields[0]]}, id: fields[2]}
+		mode, id, size := fields[0], fields[2], fields[3]
+		o := object{Entry: hclfile.Entry{Name: path.Base(name), Type: entryTypes[mode]}, id: id}
 		// Folders and missing objects have no size. A missing object causes an error when it is read.
-		o.Size, _ = strconv.ParseInt(fields[3], 10, 64)
+		o.Size, _ = strconv.ParseInt(size, 10, 64)
 		if name == dir {
 			t.objects["."] = o
-		} else if within, isBelow := strings.CutPrefix(name, dir+"/"); isBelow || dir == "." {
+		} else if within, isBelow := strings.CutPrefix(name, dir+"/"); isBelow || isRoot {
 			t.objects[within] = o
 			t.folders[path.Dir(within)] = append(t.folders[path.Dir(within)], o.Entry)
 		}
@@ -136,7 +138,8 @@ type blobReader struct {
 func (b *blobReader) read(ctx context.Context, c *Checkout, id string) (content []byte, err error) {
 	b.mutex.Lock()
 	defer b.mutex.Unlock()
-	if b.err == nil && b.stop == nil {
+	isRunning := b.stop != nil
+	if b.err == nil && !isRunning {
 		b.err = b.start(ctx, c)
 	}
 	if b.err == nil {

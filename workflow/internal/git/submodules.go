@@ -15,12 +15,12 @@ import (
 // submodule that is not initialized looks like an empty folder, as if its team had declared nothing. So if
 // git cannot read the repository, Submodules returns all empty folders to be safe.
 func Submodules(ctx context.Context, dir string) []string {
-	root, below := findRoot(dir)
+	root, dirFromRoot := findRoot(dir)
 	if _, err := os.Stat(filepath.Join(dir, hclfile.TeamsFolder)); err != nil || root == "" {
 		return nil
 	}
-	c := &Checkout{Dir: below, root: root}
-	entries, err := c.entries(ctx, "ls-files", "--stage", "-z", "--", path.Join(below, hclfile.TeamsFolder))
+	c := &Checkout{Dir: dirFromRoot, root: root}
+	entries, err := c.entries(ctx, "ls-files", "--stage", "-z", "--", path.Join(dirFromRoot, hclfile.TeamsFolder))
 	if err != nil {
 		return emptyFolders(os.DirFS(dir), path.Clean(hclfile.TeamsFolder))
 	}
@@ -30,7 +30,7 @@ func Submodules(ctx context.Context, dir string) []string {
 			continue
 		}
 		_, fromRoot, _ := strings.Cut(entry, "\t")
-		fromDir := strings.TrimPrefix(fromRoot, c.Dir+"/")
+		fromDir := strings.TrimPrefix(fromRoot, dirFromRoot+"/")
 		folders = append(folders, fromDir+"/")
 	}
 	return folders

@@ -61,16 +61,9 @@ func Make(seen Observation, o Options) (*Report, error) {
 	c := checker{Observation: seen, brokers: all, stopping: stopping, accept: o.Accept, hosted: d.Cluster.Hosted}
 	partitions, accepted := c.partitionFindings()
 	controller, otherUnread := missingController(unread)
-	needed, notNeeded := c.unreadFindings(otherUnread)
-	quorum := c.lostQuorum()
-	// Voters that are down or lag fail a check of the present health. For a stop, only the majority matters.
-	var voterWarnings []Finding
-	if len(stopping) > 0 {
-		voterWarnings = c.missingVoters()
-	} else if len(quorum) == 0 {
-		quorum = c.missingVoters()
-	}
-	reasons := slices.Concat(controller, c.missingBrokers(), quorum, needed, partitions)
+	unreadReasons, unreadWarnings := c.unreadFindings(otherUnread)
+	quorumReasons, quorumWarnings := c.quorumFindings()
+	reasons := slices.Concat(controller, c.missingBrokers(), quorumReasons, unreadReasons, partitions)
 	if seen.Snapshot.NotOffered.Replicas && len(stopping) > 0 {
 		const summary = "The cluster does not list its replicas, so the effect of a stop is unknown"
 		reasons = []Finding{{Code: NotOffered, Summary: summary}}
@@ -80,9 +73,9 @@ func Make(seen Observation, o Options) (*Report, error) {
 	r.Warnings = state.NotNil(slices.Concat(
 		c.unfinishedDrains(d),
 		c.emptyBrokers(d),
-		voterWarnings,
+		quorumWarnings,
 		accepted,
-		notNeeded,
+		unreadWarnings,
 		c.notOffered(),
 		c.uncheckedControllers(o),
 	))
@@ -99,7 +92,8 @@ func Make(seen Observation, o Options) (*Report, error) {
 // not answer.
 func otherFindings(d *config.Desired, s *state.Snapshot) (warnings []diag.Diagnostic) {
 	for _, f := range findings.Diagnose(d, s) {
-		if f.Code != findings.BrokerDown && f.Kind() != diag.Outage && f.Kind() != diag.Degraded {
+		isAboutPartitionHealth := f.Kind() == diag.Outage || f.Kind() == diag.Degraded
+		if f.Code != findings.BrokerDown && !isAboutPartitionHealth {
 			warnings = append(warnings, f.Warning())
 		}
 	}
@@ -161,7 +155,8 @@ func newBrokers(s *state.Snapshot, declared []config.Broker) brokers {
 	for _, b := range s.Brokers {
 		entry := broker{rack: b.Rack, alive: b.Alive}
 		u, isUnread := s.FindUnread(state.PartLogDirs, strconv.Itoa(int(b.ID)))
-		hasNoReply := u.Cause.IsConnectionFailure() || u.Cause == state.CauseDown || u.Cause == ""
+		isCauseUnknown := u.Cause == ""
+		hasNoReply := u.Cause.IsConnectionFailure() || u.Cause == state.CauseDown || isCauseUnknown
 		if isUnread && hasNoReply {
 			entry.noAnswer = &u
 		}
@@ -304,6 +299,19 @@ func (c checker) missingBrokers() (found []Finding) {
 	return found
 }
 
+// quorumFindings judges the KRaft quorum. Any voter that is down or lags fails a check of the present health. The
+// check of a stop fails only without a majority, and warns of such voters.
+func (c checker) quorumFindings() (reasons, warnings []Finding) {
+	lost := c.lostQuorum()
+	if len(c.stopping) > 0 {
+		return lost, c.missingVoters()
+	}
+	if len(lost) > 0 {
+		return lost, nil
+	}
+	return c.missingVoters(), nil
+}
+
 // lostQuorum returns a finding if the KRaft voters that keep working are not a majority (KIP-595). Without a majority,
 // no partition gets a new leader.
 func (c checker) lostQuorum() []Finding {
@@ -360,7 +368,7 @@ func (c checker) unreadFindings(unread []state.Unread) (needed, notNeeded []Find
 // needs reports whether an unread part can hide a reason to fail the check. A new kind of part counts as needed
 // until it is listed here.
 func (c checker) needs(u state.Unread) bool {
-	if u.What.ValueKind() != nil {
+	if u.What.ValueKind() != nil { // These are plain values, such as quotas.
 		return false
 	}
 	switch u.What {

@@ -68,7 +68,7 @@ func (c checker) partitionFindings() (reasons, accepted []Finding) {
 	for i := range c.Snapshot.Topics {
 		t := &c.Snapshot.Topics[i]
 		// If the cluster does not list its moves, replicas beyond the replication factor are assumed to belong to a move.
-		factor := 0
+		factor := 0 // 0 means that no such assumption is made.
 		if c.Snapshot.Lacks(state.ListReassignmentsAPI) {
 			factor = c.Snapshot.HostedFactor(t)
 		}
@@ -78,8 +78,8 @@ func (c checker) partitionFindings() (reasons, accepted []Finding) {
 			if code := c.outage(t, p); code != "" {
 				byCode[code] = append(byCode[code], name)
 			}
-			hasEnoughInSync := factor > 0 && len(c.inSync(p)) >= factor
-			if !hasEnoughInSync && c.lags(p) {
+			isFullyReplicated := factor > 0 && len(c.inSync(p)) >= factor
+			if !isFullyReplicated && c.lags(p) {
 				byCode[Lagging] = append(byCode[Lagging], name)
 			}
 		}
@@ -103,7 +103,7 @@ func (c checker) partitionFindings() (reasons, accepted []Finding) {
 // outage returns the code for how a partition fails its clients, now or after the stop. It returns "" if the
 // partition keeps working.
 func (c checker) outage(t *state.Topic, p *state.Partition) Code {
-	minISR, known := t.MinISR()
+	minISR, isMinISRKnown := t.MinISR()
 	needed := c.Snapshot.RequiredISR(p, max(1, minISR))
 	inSync := c.inSync(p)
 	inSyncAfter := state.Without(inSync, c.stopping)
@@ -114,6 +114,8 @@ func (c checker) outage(t *state.Topic, p *state.Partition) Code {
 	// sync is partly to blame.
 	cannotSurvive := len(replicasAfter) < needed && len(inSyncAfter) == len(replicasAfter)
 	isAccepted := wildcard.MatchAny(c.accept, t.Name)
+	clusterOffersMinISR := !c.Snapshot.LacksConfig(state.MinISRConfig)
+	// Several cases can hold at once. An accepted outage comes first, then outages now, then those after the stop.
 	switch {
 	case cannotSurvive && isAccepted:
 		return Accepted
@@ -129,7 +131,7 @@ func (c checker) outage(t *state.Topic, p *state.Partition) Code {
 		return WouldBeOffline
 	case len(inSyncAfter) < needed:
 		return WouldBeUnderMinISR
-	case !known && !c.Snapshot.LacksConfig(state.MinISRConfig):
+	case !isMinISRKnown && clusterOffersMinISR:
 		return Unknown
 	}
 	return ""

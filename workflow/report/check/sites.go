@@ -26,7 +26,7 @@ func (all brokers) racksOfSites(declared config.Sites, names []string) (racks []
 			case name:
 				racks = append(racks, b.rack)
 				hasBrokers = true
-			case "":
+			case "": // The broker is in no site.
 				if b.alive {
 					return nil, fmt.Errorf("broker %d has no known site, so ballast cannot tell whether it is part of site %q\n"+
 						"Add the broker's rack to a site block", id, name)

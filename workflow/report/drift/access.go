@@ -24,7 +24,7 @@ const (
 func aclDifference(e *plans.Edit) Item {
 	item := Item{Kind: ACLMissing, Principal: e.Access.Principal, Team: e.Access.Team, acl: *e.ACL}
 	item.Detail = e.Item + " is declared, but the cluster does not have this ACL"
-	if e.After == plans.Absent {
+	if isRevocation := e.After == plans.Absent; isRevocation {
 		item.Kind, item.Detail = ACLSurplus, e.Item+" is allowed, but not declared"
 		if e.ACL.Deny {
 			item.Detail = e.Item + " exists, but is not declared"
@@ -69,6 +69,7 @@ func (r *Report) AddUndeclaredAccess(d *config.Desired, s *state.Snapshot, targe
 			if isDeclared {
 				reachedTeams = teamsReachedBy(d, acl, p.Team, declaredIn)
 			}
+			// An ACL that reaches several teams is reported once, as drift of the first targeted team.
 			if at := slices.IndexFunc(reachedTeams, isOfTargetedTeam); at >= 0 {
 				r.Durable = append(r.Durable, crossTeamGrant(acl, reachedTeams[at], p.Team))
 			}

@@ -24,7 +24,8 @@ func imbalance(p *plans.Plan) []Item {
 		return nil
 	}
 	action := "copy " + phrase.Bytes(work.Bytes)
-	if work.Copies == 0 && work.Bytes == 0 {
+	copiesNothing := work.Copies == 0 && work.Bytes == 0
+	if copiesNothing {
 		action = "reorder followers"
 		if slices.ContainsFunc(p.Changes, movesLeadersForBalance) {
 			action = "move leaders"

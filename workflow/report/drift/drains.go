@@ -40,7 +40,7 @@ func unfinishedDrains(p *plans.Plan) (items []Item) {
 	for _, c := range p.Changes {
 		for _, a := range c.Assignments {
 			if a.EndsDemotion() {
-				continue
+				continue // Giving leaders back to a broker is never drift.
 			}
 			distinctCauses := slices.Compact(slices.Sorted(slices.Values(a.Causes)))
 			for _, cause := range distinctCauses {
@@ -112,7 +112,7 @@ func (r *Report) SuggestRepairs(d *config.Desired) {
 func (r *Report) SuggestResume(stopped *plans.Plan) {
 	for i, item := range r.Durable {
 		isRepair := slices.ContainsFunc(item.Remedies, func(r diag.Remedy) bool { return r.Repairs })
-		canFinish := item.unmet == ""
+		canFinish := item.unmet == "" // Otherwise unmet says why no plan can finish it.
 		isPlainDrain := item.Kind == Drain && !isRepair && canFinish
 		if isPlainDrain && slices.Contains(stopped.Drains(), plans.BrokerAddress(*item.Broker)) {
 			r.Durable[i].Remedies = toFinish(phrase.ResumeCommand)

@@ -26,7 +26,7 @@ func differencesOf(p *plans.Plan) []Item {
 	})
 	var moves topicMoves // The edits of one topic are consecutive. This collects the moves of the current topic.
 	for e := range p.Edits() {
-		if e.Change != moves.change {
+		if leavesTopic := e.Change != moves.change; leavesTopic {
 			items = append(items, moves.differences()...)
 			moves = topicMoves{change: e.Change, brokers: p.Brokers}
 		}
@@ -108,8 +108,8 @@ func differenceOf(e *plans.Edit) []Item {
 		item = aclDifference(e)
 	case e.Field == plans.FieldValue:
 		item = valueDifference(e)
-	// addFindings reports leaders as temporary differences, and addLogDirs reports moves between log dirs.
 	default:
+		// addFindings reports leaders as temporary differences, and addLogDirs reports moves between log dirs.
 		return nil
 	}
 	return []Item{item}
@@ -166,7 +166,8 @@ func (m *topicMoves) differences() (items []Item) {
 func (m *topicMoves) partitionsItem(kind Kind, assignments []plans.Assignment) Item {
 	topic := m.change.Topic
 	item := Item{Kind: kind, Topic: topic, Count: len(assignments)}
-	item.Detail = phrase.Fold(assignments, 3, func(a plans.Assignment) string {
+	const maxNamed = 3
+	item.Detail = phrase.Fold(assignments, maxNamed, func(a plans.Assignment) string {
 		return fmt.Sprintf("partition %d %s", a.Partition, m.describe(&a))
 	})
 	for _, a := range assignments {
@@ -181,7 +182,9 @@ func (m *topicMoves) describe(a *plans.Assignment) string {
 	has := func(reason plans.Reason) bool { return slices.Contains(a.Reasons, reason) }
 	site, inSite := m.fullestDomain(a, func(b plans.Broker) string { return b.Site })
 	rack, inRack := m.fullestDomain(a, func(b plans.Broker) string { return b.Rack })
-	switch {
+	onlyReorders := state.SameSet(a.Before, a.After)
+	movesOnlyForLeader := slices.Equal(a.Reasons, []plans.Reason{plans.ReasonLeader})
+	switch { // A partition can break several rules. Only the first match is named.
 	case has(plans.ReasonPin):
 		return fmt.Sprintf("is on %v, declared %v", a.Before, a.After)
 	case len(a.Before) != len(a.After):
@@ -192,7 +195,7 @@ func (m *topicMoves) describe(a *plans.Assignment) string {
 		return fmt.Sprintf("has %d replicas in rack %q (%v)", inRack, rack, a.Before)
 	case has(plans.ReasonBalance):
 		return fmt.Sprintf("is on %v, so the topic is not spread evenly", a.Before)
-	case state.SameSet(a.Before, a.After), slices.Equal(a.Reasons, []plans.Reason{plans.ReasonLeader}):
+	case onlyReorders, movesOnlyForLeader:
 		return fmt.Sprintf("is on %v, which breaks its leaders rules", a.Before)
 	}
 	return fmt.Sprintf("is on %v, which breaks its replicas rules", a.Before)

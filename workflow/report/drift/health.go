@@ -55,8 +55,8 @@ func (r *Report) addFindings(found []findings.Finding, s *state.Snapshot, scope 
 
 	r.isStanding = map[string]bool{}
 	for _, f := range found {
-		isOfPartitions := f.Kind() == diag.Outage || f.Kind() == diag.Degraded
-		isReportedAsItem := isOfPartitions || f.Code == findings.BrokerDown || f.Code == findings.LogDirFailed
+		isPartitionHealth := f.Kind() == diag.Outage || f.Kind() == diag.Degraded
+		isReportedAsItem := isPartitionHealth || f.Code == findings.BrokerDown || f.Code == findings.LogDirFailed
 		if !isReportedAsItem && f.Concerns(scope.Has) {
 			r.Warnings = append(r.Warnings, f.Warning())
 			r.isStanding[f.Warning().Key()] = f.IsStanding()

@@ -58,7 +58,8 @@ func leftoverCordons(s *state.Snapshot, d *config.Desired) (items []Item) {
 
 func mayBeMoving(s *state.Snapshot) bool {
 	for _, p := range s.Partitions {
-		if p.InFlight() || len(p.Future) > 0 {
+		movesBetweenLogDirs := len(p.Future) > 0
+		if p.InFlight() || movesBetweenLogDirs {
 			return true
 		}
 	}

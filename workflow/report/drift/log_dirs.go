@@ -29,7 +29,7 @@ func (r *Report) addLogDirs(p *plans.Plan, s *state.Snapshot, d *config.Desired)
 	}
 	moves := map[state.BrokerID]int{}
 	for _, m := range p.LogDirMoves {
-		// The function imbalance reports the moves that even out the load.
+		// Moves that only even out the load are reported separately: see the function imbalance.
 		if m.Cause != plans.BalanceAddress {
 			moves[m.Broker]++
 		}

@@ -101,8 +101,8 @@ func (m metrics) addDrift(r *Report) {
 			acls.WithLabelValues(item.Team, sanitizeLabel(item.Principal), string(item.Kind)).Inc()
 		}
 	}
-	// Blocked changes of access are counted separately, because Durable can lack them. That happens if the change
-	// removes a principal's last block.
+	// Blocked changes of access are counted separately. If such a change removes a principal's last block, nothing
+	// is declared to compare with, so r.Durable has no difference for it.
 	for _, c := range r.Blocked {
 		if c.Address.Block() == "principal" {
 			changes.WithLabelValues("", "", "blocked_access").Inc()
@@ -136,6 +136,7 @@ func (m metrics) count(name, help string, value float64, isIncomplete bool) {
 
 func (m metrics) addPending(r *Report) {
 	var oldest int64
+	// A blocked change can still be pending in the journal. Jobs then retry it, so it counts here too.
 	isRetried := func(c OpenChange) bool { return c.Cause == causePending }
 	pending := slices.Concat(r.Pending, lists.Filter(r.Blocked, isRetried))
 	for _, change := range pending {
@@ -236,7 +237,7 @@ func (m metrics) addLogDirs(brokers []state.Broker) {
 
 // LastSuccess returns the time of the last success in a metrics file, or the zero time.
 func LastSuccess(file []byte) time.Time {
-	// A later time means that the file is damaged.
+	// A Unix time beyond this limit means that the file is damaged.
 	const maxSeconds = 1 << 40
 	for line := range strings.Lines(string(file)) {
 		if strings.HasPrefix(line, lastSuccess) {

@@ -122,8 +122,10 @@ func (p pendingChanges) willFix(item *Item) bool {
 		return p.has[plans.ACLKey(item.acl)] || p.has[plans.AbsentKey(item.Principal)]
 	case Value:
 		ownKey := plans.Key{Address: item.Address, Field: plans.FieldValue, Item: item.Name}
-		becomesAbsent := func(cause plans.Address) bool { return p.has[plans.Key{Address: cause, Field: plans.FieldAbsent}] }
-		return p.has[ownKey] || slices.ContainsFunc(item.causes, becomesAbsent)
+		hasPendingRemoval := func(cause plans.Address) bool {
+			return p.has[plans.Key{Address: cause, Field: plans.FieldAbsent}]
+		}
+		return p.has[ownKey] || slices.ContainsFunc(item.causes, hasPendingRemoval)
 	case Cordon, Drain, LogDirMove:
 		return p.movesFor[plans.BrokerAddress(*item.Broker)]
 	case Placement, Order:

@@ -185,7 +185,8 @@ func Make(tool string, p *plans.Plan, s *state.Snapshot, d *config.Desired) *Rep
 		r.Leftovers = append(r.Leftovers, leftovers(s, d)...)
 		r.Unmanaged = countUndeclared(s, d)
 		r.Brokers = brokerLoads(s, d)
-		r.Failover = s.Failover(s, d.Sites.Of)
+		currentLayout := s
+		r.Failover = s.Failover(currentLayout, d.Sites.Of)
 		r.addLogDirs(p, s, d)
 		r.addUnread(s)
 		r.addDeniedValues(d, s)
@@ -196,7 +197,7 @@ func Make(tool string, p *plans.Plan, s *state.Snapshot, d *config.Desired) *Rep
 
 // onlyRefusesChange reports whether a diagnostic refuses a change without hiding the difference from the report.
 func onlyRefusesChange(d diag.Diagnostic) bool {
-	if d.LeftOut != "" {
+	if planContinues := d.LeftOut != ""; planContinues {
 		return true
 	}
 	switch d.Code {
@@ -204,13 +205,15 @@ func onlyRefusesChange(d diag.Diagnostic) bool {
 		return true
 	case "policy":
 		// A policy about the whole plan can refuse all changes of a team. That counts as an error of the team.
-		return plans.Address(d.Address).Block() != "team"
+		refusesWholeTeam := plans.Address(d.Address).Block() == "team"
+		return !refusesWholeTeam
 	}
 	return false
 }
 
-// addDiagnostics adds the errors of a plan, and its warnings about declarations. A warning that
-// hides differences is an error.
+// addDiagnostics adds the errors of a plan, and its warnings about unused consent. Severities can change, because a
+// report applies nothing. An error that only refuses a change becomes a warning. A warning that hides differences
+// becomes an error.
 func (r *Report) addDiagnostics(p *plans.Plan) {
 	for _, d := range p.Diagnostics {
 		switch {

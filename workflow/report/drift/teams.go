@@ -26,6 +26,7 @@ func (r *Report) AddOwners(d *config.Desired, s *state.Snapshot, targets []strin
 			}
 		}
 	}
+	// One team's error does not fail the report for the other teams. With targets, every error fails the report.
 	r.isCompleteForOtherTeams = len(targets) == 0
 	for _, failure := range r.Diagnostics {
 		if team := plans.Address(failure.Address).Team(d); team != "" {

@@ -30,9 +30,9 @@ func (r *Report) addUnread(s *state.Snapshot) {
 	r.UnreadWarnings = findings.Unread(others)
 }
 
-// addDeniedValues adds an Unread entry for each declared kind of plain value that the cluster refused to
-// return. The snapshot has no such entries, because it does not know which kinds are declared. The plan
-// already has errors for them.
+// addDeniedValues adds an Unread entry for each declared kind of plain value, such as quotas, that the
+// cluster refused to return. The snapshot has no such entries, because it does not know which kinds are
+// declared. No errors are added, because the plan already has them.
 func (r *Report) addDeniedValues(d *config.Desired, s *state.Snapshot) {
 	for _, b := range d.Values {
 		set := s.Values[b.Block]

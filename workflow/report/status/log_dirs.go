@@ -25,10 +25,10 @@ type LogDirMove struct {
 	Broker state.BrokerID `json:"broker"`
 	From   string         `json:"from"`
 	To     string         `json:"to"`
-	// Bytes is how much is copied so far. The field Of is the size of the leader's replica, or nil if
-	// unknown.
-	Bytes int64  `json:"bytes"`
-	Of    *int64 `json:"leader_bytes,omitempty"`
+	// Bytes is how much is copied so far.
+	Bytes int64 `json:"bytes"`
+	// Of is the size of the leader's replica, or nil if unknown.
+	Of *int64 `json:"leader_bytes,omitempty"`
 	// Ours is true if the journal shows that ballast started the move.
 	Ours bool `json:"ours"`
 }

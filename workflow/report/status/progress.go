@@ -40,13 +40,14 @@ func (rep *Report) addProgress(snap *state.Snapshot, recorded *journal.State, pr
 		return
 	}
 	progress := &Progress{Plan: plan.Digest}
-	if rep.Holder != nil {
+	if isRunning := rep.Holder != nil; isRunning { // A running apply holds the journal's lock.
 		progress.Pace = recorded.Pace
 	}
 	for _, c := range plan.Changes {
 		topic := snap.Topic(c.Topic)
 		for _, a := range c.Assignments {
-			isMove := c.Action == plans.Update && len(a.Before) > 0 && !slices.Equal(a.Before, a.After)
+			isNewPartition := len(a.Before) == 0
+			isMove := c.Action == plans.Update && !isNewPartition && !slices.Equal(a.Before, a.After)
 			if isMove {
 				progress.addMove(a, topic)
 			}

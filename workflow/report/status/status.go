@@ -224,6 +224,7 @@ func OfSnapshot(snap *state.Snapshot, d *config.Desired) *Report {
 	rep := newReport(snap, snap.TakenAt)
 	rep.describe(snap, d, journal.Empty(), savedSizes(snap))
 	if len(rep.Moves)+len(rep.LogDirMoves)+len(rep.Throttles) > 0 {
+		// Only the journal could show whether these moves and throttles are ballast's own.
 		rep.JournalError = "A snapshot does not have it."
 	}
 	return rep
@@ -321,7 +322,7 @@ func (rep *Report) readSizes(ctx context.Context, c Cluster, snap *state.Snapsho
 		s.brokers[d.Broker] = 0 // An empty broker needs an entry, too, because its size is known.
 		for _, r := range d.Replicas {
 			s.brokers[d.Broker] += r.Bytes
-			if !r.Future {
+			if !r.Future { // A future replica is an unfinished copy to another log dir of the same broker.
 				s.replicas[replica{r.TopicPartition, d.Broker}] = r.Bytes
 			}
 		}
@@ -416,7 +417,7 @@ func (rep *Report) addRates(previous *Report) {
 			before, ok := earlierBytes[replica{m.TopicPartition, c.Broker}]
 			hasBothSizes := ok && c.Bytes != nil
 			if !hasBothSizes || *c.Bytes < before {
-				continue
+				continue // A copy can shrink, for example through retention. Its rate is then unknown.
 			}
 			rate := float64(*c.Bytes-before) / seconds
 			c.Rate = &rate

@@ -121,12 +121,12 @@ func Make(d *config.Desired, s *state.Snapshot, o Options) (*Report, error) {
 		if isAskedForByName && !o.ByTeam {
 			t.Details = detailsOf(d, &s.Topics[i])
 		}
-		isUsed := valueOf(t.Writes) > 0 || valueOf(t.Reads) > 0 || len(s.Topics[i].Members) > 0
-		isMeasured := t.Writes != nil && t.Reads != nil && t.TrafficSeconds >= r.TrafficSeconds
+		isUsed := orMinusOne(t.Writes) > 0 || orMinusOne(t.Reads) > 0 || len(s.Topics[i].Members) > 0
+		isFullyMeasured := t.Writes != nil && t.Reads != nil && t.TrafficSeconds >= r.TrafficSeconds
 		if o.Idle && isUsed {
 			continue
 		}
-		if o.Idle && !isMeasured {
+		if o.Idle && !isFullyMeasured {
 			r.Unmeasured++
 			continue
 		}
@@ -149,6 +149,7 @@ func (o Options) check(d *config.Desired, s *state.Snapshot) error {
 		}
 	}
 	for _, id := range o.Brokers {
+		// A broker that the cluster does not list can still appear in replica lists.
 		if s.Broker(id) == nil && s.Loads()[id].Replicas == 0 {
 			return fmt.Errorf("the cluster has no broker %d\n`ballast status` lists the brokers", id)
 		}
@@ -224,15 +225,15 @@ func ifKnown(n int64, known bool) *int64 {
 	return &n
 }
 
-// valueOf returns the figure that n points to, or -1 if it is unknown. So an unknown figure is less than any other.
-func valueOf(n *int64) int64 {
+// orMinusOne returns the figure that n points to, or -1 if it is unknown. An unknown figure is thus the smallest.
+func orMinusOne(n *int64) int64 {
 	if n == nil {
 		return -1
 	}
 	return *n
 }
 
-func largestFirst(a, b Load) int { return cmp.Compare(valueOf(b.Bytes), valueOf(a.Bytes)) }
+func largestFirst(a, b Load) int { return cmp.Compare(orMinusOne(b.Bytes), orMinusOne(a.Bytes)) }
 
 // Sum returns the total load of topics. A figure of the total is unknown if it is unknown for any topic.
 func Sum(topics []Topic) Load {
@@ -242,7 +243,7 @@ func Sum(topics []Topic) Load {
 		}
 		return new(*a + *b)
 	}
-	zero := new(int64)
+	zero := new(int64) // The fields can share it, because add never changes its arguments.
 	sum := Load{Bytes: zero, StoredBytes: zero, Writes: zero, Reads: zero}
 	for _, t := range topics {
 		sum = Load{
