@@ -14,6 +14,7 @@ import (
 )
 
 func allocateCommand() *cli.Command {
+	striped, classic := string(allocation.Striped), string(allocation.Classic)
 	allocator := stringFlag("allocator", "compare with `ALLOCATOR`: striped (KRaft) or classic (ZooKeeper)")
 	return &cli.Command{
 		Name:  "allocate",
@@ -31,7 +32,7 @@ func allocateCommand() *cli.Command {
 			intFlag("partitions", "give the topic `N` partitions in total (default: as declared)", 0),
 			between(1, math.MaxInt16,
 				intFlag("replication-factor", "give each partition `N` replicas (default: as declared, else 3)", 0)),
-			oneOf(withDefault(string(allocation.Striped), allocator), string(allocation.Striped), string(allocation.Classic)),
+			oneOf(withDefault(striped, allocator), striped, classic),
 			intFlag("seed", "use `N` as the random seed of striped (default: 0)", 0),
 			between(0, maxIndex,
 				intFlag("start-index",
@@ -61,8 +62,8 @@ func runAllocate(c *cli.Context) error {
 	if request.Topic, err = allocatedTopic(c, loaded.Desired, snap); err != nil {
 		return err
 	}
-	drawsAreEqual := request.Allocator == allocation.Classic && snap.Topic(request.Topic.Name) != nil
-	if given(c, "draws") && drawsAreEqual {
+	topicExists := snap.Topic(request.Topic.Name) != nil
+	if given(c, "draws") && request.Allocator == allocation.Classic && topicExists {
 		return fail("-draws has no effect on an existing topic with -allocator classic",
 			"For an existing topic, the classic allocator always starts at the leader of partition 0, "+
 				"so every draw would be the same. Leave out -draws.")
@@ -138,9 +139,9 @@ func allocatedTopic(c *cli.Context, d *config.Desired, snap *state.Snapshot) (co
 		if existing == 0 {
 			return t, fail(fmt.Sprintf("Topic %q has no partitions", t.Name), "It is being created or deleted. Try again.")
 		}
-		rf := len(live.Partitions[0].Replicas)
-		if c.IsSet("replication-factor") && t.ReplicationFactor != rf {
-			return t, fail(fmt.Sprintf("Topic %q has %s", t.Name, phrase.Count(rf, "replica")),
+		liveFactor := len(live.Partitions[0].Replicas)
+		if c.IsSet("replication-factor") && t.ReplicationFactor != liveFactor {
+			return t, fail(fmt.Sprintf("Topic %q has %s", t.Name, phrase.Count(liveFactor, "replica")),
 				"New partitions get the same number of replicas as partition 0. Leave out -replication-factor.")
 		}
 	}

@@ -87,7 +87,8 @@ func runApply(c *cli.Context) error {
 	}
 	result := applied.Result
 	reportErr := writeReport(c, applied.Plan, result, applied.Notes, applied.Unapplied)
-	showedErrors := file == "" && !c.Bool("resume") // Only a new plan is shown with its errors, by showNewPlan.
+	isNewPlan := file == "" && !c.Bool("resume")
+	showedErrors := isNewPlan // showNewPlan has printed them.
 	printErr := printResult(c, result, showedErrors)
 	code := printErrorsAfterWrites(c, applied.Exit, printErr, applied.Unrecorded, applied.Unapplied, reportErr)
 	if result.Exit == apply.ExitRefused { // No run has started, so there is no result to log.
@@ -121,7 +122,7 @@ func applyRequest(c *cli.Context, file string) workflow.ApplyRequest {
 			return runInterruptibly(c, events, func(ctx context.Context) (apply.Result, error) {
 				o.Rate = rateFactors(ctx)
 				o.Events = warnOfLocalJournal(c, o.Events)
-				if c.String("sandbox") == "" {
+				if isRehearsal := c.String("sandbox") != ""; !isRehearsal {
 					o.Events = saveMemoryInLargeRun(o.Events)
 				}
 				return executePlan(ctx, o)
@@ -131,8 +132,8 @@ func applyRequest(c *cli.Context, file string) workflow.ApplyRequest {
 }
 
 // withoutUnusedEnvVars drops the values of environment variables that this kind of run does not use, such as
-// BALLAST_SINCE without -changed. An unused flag is an error. An unused variable is not, because several commands
-// share one environment.
+// BALLAST_SINCE without -changed. Such a variable is not an error, because several commands share one environment.
+// An unused flag that is given on the command line stays in the request, so that the request is refused.
 func withoutUnusedEnvVars(c *cli.Context, request workflow.ApplyRequest) workflow.ApplyRequest {
 	hasRehearsalFlag := given(c, "speed") || given(c, "link")
 	if c.String("sandbox") == "" && !hasRehearsalFlag {
@@ -162,7 +163,7 @@ func showNewPlan(c *cli.Context, p *plans.Plan, notes merge.Notes) error {
 // otherwise still show the success of an earlier run. The plan can be nil.
 func endRefused(c *cli.Context, p *plans.Plan, reason error) error {
 	printError(c.App, reason)
-	// ErrShown only refers to errors that were printed earlier. The report lacks those, so it refers to the log.
+	// ErrShown stands for errors that were printed earlier. The report does not have them, so it points to the log.
 	_, hasOwnMessage := errors.AsType[*diag.Failure](reason)
 	if errors.Is(reason, diag.ErrShown) && !hasOwnMessage {
 		reason = fail("Cannot read the configuration or the cluster", "The log of this run has the errors.")

@@ -71,8 +71,12 @@ func reorderArgs(app *cli.App, args []string) []string {
 // reorderArgs and givenFlags rely on the command being the first word.
 func requireCommandFirst(args []string) cli.BeforeFunc {
 	return func(c *cli.Context) error {
-		if c.NArg() > 0 && c.Args().First() != args[1] {
-			return fail(strconv.Quote(args[1])+" must come after the command", "Usage: ballast COMMAND [flags] [DIR]")
+		if c.NArg() == 0 {
+			return nil
+		}
+		command, firstWord := c.Args().First(), args[1]
+		if firstWord != command {
+			return fail(strconv.Quote(firstWord)+" must come after the command", "Usage: ballast COMMAND [flags] [DIR]")
 		}
 		return nil
 	}
@@ -123,7 +127,7 @@ func given(c *cli.Context, flag string) bool {
 func refuseEmptyFlags(action cli.ActionFunc) cli.ActionFunc {
 	return func(c *cli.Context) error {
 		for name, value := range givenFlags(c) {
-			if len(splitList(value)) == 0 {
+			if isBlankValue(value) {
 				return fail("-"+name+" is empty", "Nothing was written. Give the flag a value, or leave it out.")
 			}
 		}
@@ -134,7 +138,10 @@ func refuseEmptyFlags(action cli.ActionFunc) cli.ActionFunc {
 	}
 }
 
-// safeguards are the flags that restrict a command. If one of them is lost, the command changes more or checks
+// isBlankValue reports whether a flag's value is empty, or a list without items such as ",".
+func isBlankValue(value string) bool { return len(splitList(value)) == 0 }
+
+// safeguards are the flags that restrict a command. Without one of them, the command would change more or check
 // less.
 var safeguards = []string{
 	"base", "changed", "config", "expect-digest", "max-duration", "max-snapshot-age",
@@ -149,7 +156,7 @@ func checkSafeguardVariables(c *cli.Context) error {
 			continue
 		}
 		variable := envVarsOf(flag)[0]
-		if value, isSet := os.LookupEnv(variable); isSet && len(splitList(value)) == 0 {
+		if value, isSet := os.LookupEnv(variable); isSet && isBlankValue(value) {
 			return fail(variable+" is empty", "Nothing was written. Give the variable a value, or unset it.")
 		}
 	}
@@ -168,12 +175,12 @@ func unknownCommand(c *cli.Context) error {
 }
 
 // hintOr returns the hint for a command or flag that users know from another tool, followed by a space. If
-// there is no such hint, it returns the argument guess.
-func hintOr(kind habits.Kind, word, guess string) string {
+// there is no such hint, it returns the fallback.
+func hintOr(kind habits.Kind, word, fallback string) string {
 	if hint := habits.Hint(kind, word); hint != "" {
 		return hint + " "
 	}
-	return guess
+	return fallback
 }
 
 // invalidValue matches the errors of the flag and cli libraries for an invalid

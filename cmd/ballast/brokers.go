@@ -61,7 +61,7 @@ func readBrokers(c *cli.Context) (*config.Loaded, *state.Snapshot, error) {
 		snap, err := assumedBrokers(c)
 		return config.Empty(), snap, err
 	case "snapshot":
-		if c.NArg() > 0 && !files.HasConfiguration(pathArgument(c)) {
+		if isDirGiven := c.NArg() > 0; isDirGiven && !files.HasConfiguration(pathArgument(c)) {
 			// Loading fails here, with an error that says what is wrong with the directory.
 			return nil, nil, &diag.Failure{Diagnostic: config.Load(o.Dir, o.Config).Diagnostics[0]}
 		}

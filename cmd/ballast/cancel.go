@@ -83,9 +83,10 @@ func confirmCancel(c *cli.Context, cluster *workflow.Cluster) error {
 	}
 	dirMoves := plans.LogDirMovesInFlight(snap)
 	if len(moves)+len(dirMoves) == 0 {
-		// Moves can still start before this command gets the lock.
-		mayStopRun := holder != nil || holderErr != nil || c.Duration("lock-timeout") > 0
-		if mayStopRun {
+		// Another run can still start moves before this command gets the lock.
+		mayBeLocked := holder != nil || holderErr != nil
+		waitsForLock := c.Duration("lock-timeout") > 0
+		if mayBeLocked || waitsForLock {
 			return confirm(c, "No move is in progress. "+
 				"Stop the run that holds the lock, and cancel any moves that it starts in the meantime?")
 		}
@@ -123,9 +124,10 @@ func listMoves(
 		target := state.Without(m.Replicas, m.Removing)
 		ours := recorded.OwnsMove(m.TopicPartition, target)
 		isRepair := p != nil && plans.RestoresWrites(snap, p, target, minISR[m.Topic])
+		isRetargeted := inherited[m.TopicPartition] != nil // The move has taken over copies from an earlier move.
 		note := ""
 		switch {
-		case inherited[m.TopicPartition] != nil:
+		case isRetargeted:
 			note = "; continues, because it was given a new target"
 		case isRepair && c.Bool("all"):
 			cancelledRepairs = append(cancelledRepairs, m.TopicPartition)

@@ -115,10 +115,12 @@ func candidates(app *cli.App, current string, before []string) []candidate {
 	if command == nil {
 		return nil
 	}
+	// The reordered line has the form: ballast COMMAND FLAGS -- ARGUMENTS.
 	line := reorderArgs(app, append([]string{app.Name}, before...))
 	endOfFlags := slices.Index(line, "--")
 	if endOfFlags < 0 { // reorderArgs adds no "--" if the last word is a flag that still needs its value.
-		return flagValues(command, before[len(before)-1], "", before)
+		flag := before[len(before)-1]
+		return flagValues(command, flag, "", before)
 	}
 	if flag, _, hasValue := strings.Cut(current, "="); hasValue && strings.HasPrefix(flag, "-") {
 		return flagValues(command, flag, flag+"=", before)
@@ -138,11 +140,11 @@ func candidates(app *cli.App, current string, before []string) []candidate {
 		return nil
 	case command.Name == "help":
 		blocks := lists.Filter(sectionNames(), func(name string) bool { return app.Command(name) == nil })
-		return append(commands, withoutHelp("", blocks)...)
+		return append(commands, plainCandidates("", blocks)...)
 	case command.Name == "completion":
-		return withoutHelp("", slices.Sorted(maps.Keys(completionScripts)))
+		return plainCandidates("", slices.Sorted(maps.Keys(completionScripts)))
 	case command.Name == "throttle":
-		return withoutHelp("", []string{"clear"})
+		return plainCandidates("", []string{"clear"})
 	}
 	return nil
 }
@@ -151,10 +153,11 @@ func candidates(app *cli.App, current string, before []string) []candidate {
 func flagValues(command *cli.Command, flag, prefix string, before []string) []candidate {
 	switch f := findFlag(command, strings.TrimLeft(flag, "-")).(type) {
 	case *choiceFlag:
-		return withoutHelp(prefix, f.valid)
+		return plainCandidates(prefix, f.valid)
 	case *cli.StringFlag:
 		if f.Name == "cluster" {
-			return withoutHelp(prefix, clusterLabels(before[1:]))
+			afterCommand := before[1:]
+			return plainCandidates(prefix, clusterLabels(afterCommand))
 		}
 	}
 	return nil
@@ -180,7 +183,7 @@ func clusterLabels(words []string) []string {
 	return nil
 }
 
-// withoutHelp turns words into candidates that have no help text.
-func withoutHelp(prefix string, words []string) []candidate {
+// plainCandidates turns words into candidates that begin with the prefix, and have no help text.
+func plainCandidates(prefix string, words []string) []candidate {
 	return lists.Map(words, func(word string) candidate { return candidate{word: prefix + word} })
 }

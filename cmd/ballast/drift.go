@@ -67,7 +67,7 @@ func runDrift(c *cli.Context) error {
 	switch {
 	case r.Failed():
 		return exit(exitError)
-	case r.Errored: // The report has not failed, so only teams have errors.
+	case r.Errored: // All errors are in the files of teams. Any other error makes r.Failed true.
 		return exit(exitChanges)
 	case r.Drifted, includesTransient && hasTransient:
 		return exit(exitChanges)

@@ -34,7 +34,7 @@ func electCommand() *cli.Command {
 }
 
 func runElect(c *cli.Context) error {
-	const extraBlock = "apply" // This block limits the rate of elections.
+	const extraBlock = "apply" // Load this block too, because it limits the rate of elections.
 	cluster, err := workflow.Open(c.Context, optionsOf(c, pathArgument(c)), extraBlock)
 	if err != nil {
 		return err
@@ -76,12 +76,13 @@ func runElect(c *cli.Context) error {
 func confirmElections(
 	c *cli.Context, cluster *workflow.Cluster, snap *state.Snapshot, chosen map[string]bool, demoted []state.BrokerID,
 ) (int, error) {
-	electable, blocked, kept := render.Elections(snap, chosen, demoted)
-	if lines := slices.Concat(electable, blocked, kept); len(lines) > 0 {
+	// Each list has one line per partition. The preferred leader of a blocked partition is down or out of sync.
+	electable, blocked, prefersDemoted := render.Elections(snap, chosen, demoted)
+	if lines := slices.Concat(electable, blocked, prefersDemoted); len(lines) > 0 {
 		printNotice(c, "%s", phrase.Lines(lines, 20))
 	}
 	switch {
-	case len(electable)+len(blocked) == 0 && len(kept) > 0:
+	case len(electable)+len(blocked) == 0 && len(prefersDemoted) > 0:
 		_, err := fmt.Fprintln(c.App.Writer, "Every other partition is led by its preferred leader.")
 		return 0, err
 	case len(electable)+len(blocked) == 0:

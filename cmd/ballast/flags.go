@@ -234,7 +234,8 @@ var targetStart = strings.Join(lists.Map(plans.TargetPrefixes(), prefixPattern),
 // as in User:CN=app,OU=eu.
 var nextTarget = regexp.MustCompile(`[,\s]+(` + targetStart + `|$)`)
 
-// prefixPattern returns the regular expression for one of plans.TargetPrefixes.
+// prefixPattern returns the regular expression for the start of one kind of address. A name follows a prefix with a
+// dot, such as "topic.". Any other prefix, such as "balance", must be a whole word.
 func prefixPattern(prefix string) string {
 	if strings.HasSuffix(prefix, ".") {
 		return regexp.QuoteMeta(prefix)
@@ -249,8 +250,8 @@ func targets(c *cli.Context) []string {
 	for _, value := range c.StringSlice("target") {
 		onePerLine := nextTarget.ReplaceAllString(value, "\n$1")
 		for target := range strings.Lines(onePerLine) {
-			// A target with a colon can name a principal, whose commas and spaces separate nothing.
-			if strings.Contains(target, ":") {
+			canNamePrincipal := strings.Contains(target, ":")
+			if canNamePrincipal { // Its commas and spaces can be part of the name.
 				all = append(all, strings.TrimSpace(target))
 			} else {
 				all = append(all, splitList(target)...)
@@ -260,7 +261,8 @@ func targets(c *cli.Context) []string {
 	return all
 }
 
-// checkSource refuses flags that mix a snapshot file with a live cluster.
+// checkSource refuses flags that mix a snapshot file with a live cluster. The function given looks only at the command
+// line, so BALLAST_BOOTSTRAP in the environment does not conflict with -snapshot.
 func checkSource(c *cli.Context) error {
 	switch {
 	case c.String("snapshot") != "" && given(c, "bootstrap"):

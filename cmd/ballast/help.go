@@ -42,8 +42,8 @@ func runWithoutCommand(c *cli.Context) error {
 	return unknownCommand(c)
 }
 
-// runHelp explains the command or the block in the first argument, or lists all commands. For a name such as
-// "apply", -full explains both.
+// runHelp explains the command or the block in the first argument, or lists all commands. Some names, such as
+// "apply", are both a command and a block. With -full, it explains both.
 func runHelp(c *cli.Context) error {
 	name := c.Args().First()
 	command := c.App.Command(name)
@@ -56,21 +56,30 @@ func runHelp(c *cli.Context) error {
 	case command == nil && docs.Warning(name) != "":
 		return showWarning(c, name)
 	case command == nil:
-		names := append(sectionNames(), lists.Map(c.App.Commands, func(c *cli.Command) string { return c.Name })...)
-		guess := phrase.DidYouMeanAs("%q", name, append(names, diag.WarningCodes()...))
-		hintForBlock := hintOr(habits.Name, name, guess)
-		return fail("Unknown command or block "+phrase.Quote(name),
-			"%s`ballast help` lists the commands. `ballast help language` lists the blocks.",
-			hintOr(habits.Command, name, hintForBlock))
+		return unknownHelpSubject(c.App, name)
 	}
 	if !c.Bool("full") {
 		return printShortHelp(c.App.Writer, command)
 	}
-	if err := printCommandHelp(c.App.Writer, command, command.Flags); err != nil || !isBlock {
+	if err := printCommandHelp(c.App.Writer, command, command.Flags); err != nil {
 		return err
+	}
+	if !isBlock {
+		return nil
 	}
 	fmt.Fprintln(c.App.Writer)
 	return showSection(c, section)
+}
+
+// unknownHelpSubject returns the error for a name that is not a command, a block or a warning's code. If users know
+// the name from another tool, the error has a hint for that. Otherwise it suggests a similar name.
+func unknownHelpSubject(app *cli.App, name string) error {
+	commands := lists.Map(app.Commands, func(c *cli.Command) string { return c.Name })
+	guess := phrase.DidYouMeanAs("%q", name, slices.Concat(sectionNames(), commands, diag.WarningCodes()))
+	blockHintOrGuess := hintOr(habits.Name, name, guess)
+	hint := hintOr(habits.Command, name, blockHintOrGuess)
+	return fail("Unknown command or block "+phrase.Quote(name),
+		"%s`ballast help` lists the commands. `ballast help language` lists the blocks.", hint)
 }
 
 // rareFlags has the flags that the short help of a command leaves out, so that it fits one screen. Unlike hidden

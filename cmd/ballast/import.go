@@ -80,8 +80,8 @@ func runImport(c *cli.Context) error {
 	return nil
 }
 
-// importedBlocks counts the blocks that were written, such as "3 topics and 1 quota". The map has the number of
-// blocks of plain values, by block type.
+// importedBlocks counts the blocks that were written, such as "3 topics and 1 quota". The argument values
+// counts the other blocks, such as quotas, by block type.
 func importedBlocks(topics, principals int, values map[string]int) string {
 	counts := render.NonEmpty(render.CountIfAny("%s", topics, "topic"), render.CountIfAny("%s", principals, "principal"))
 	for _, kind := range state.ValueKinds {

@@ -35,6 +35,7 @@ func tuneGarbageCollection() {
 		debug.SetGCPercent(percent)
 		return
 	}
+	// With the percentage off, only the memory limit can start a collection.
 	debug.SetGCPercent(off)
 	previousLimit := debug.SetMemoryLimit(firstCollectionAt)
 	garbage := new(*int) // Nothing keeps this object alive, so its cleanup runs after the first collection.
@@ -139,7 +140,8 @@ func run(args []string, in io.Reader, out, errOut io.Writer) int {
 	args = readNoColor(app, args)
 	app.Before = requireCommandFirst(args)
 	if len(args) > 2 && args[1] == completeRequest {
-		printCompletions(app, args[2], args[3:])
+		currentWord, earlierWords := args[2], args[3:]
+		printCompletions(app, currentWord, earlierWords)
 		return exitDone
 	}
 	if err := startDebugLog(errOut); err != nil {

@@ -56,8 +56,9 @@ func runPause(c *cli.Context) error {
 	length := cmp.Or(c.Duration("for"), defaultPause)
 	lacksController := false
 	if c.IsSet("lock-timeout") {
-		const asForSlowBroker = 0 // With -lock-timeout, the user is willing to wait for a slow controller.
-		cluster.Client.LimitWaitForController(asForSlowBroker)
+		// The user is willing to wait, so a slow controller gets as much time as any other read.
+		const noSeparateLimit = 0
+		cluster.Client.LimitWaitForController(noSeparateLimit)
 	} else {
 		lacksController = !cluster.CheckController(c.Context)
 	}

@@ -70,10 +70,10 @@ func runPlan(c *cli.Context) error {
 		return explain(c, in.Loaded, planned)
 	}
 	if out != "" && o.Dir != "." {
-		planned.Plan.Config.Dir = o.Dir
+		planned.Plan.Config.Dir = o.Dir // Advice about the saved plan must name this directory.
 	}
 	madePlan := planned.Snapshot != nil // The snapshot is nil if the cluster was not read.
-	if madePlan {
+	if out != "" && madePlan {
 		write := func(w io.Writer) error { return writePlan(w, planned.Plan) }
 		if err := files.Plan.Write(c.App.Writer, out, write); err != nil {
 			return err
@@ -106,6 +106,7 @@ func planExit(c *cli.Context, p *plans.Plan) error {
 	case !c.Bool("detailed-exitcode"):
 		return nil
 	case !p.Empty() || len(p.ReviewedKeys()) > 0 || p.LeavesLostReplicas():
+		// Even an empty plan counts if a pull request edits declarations, or if lost replicas cannot be rebuilt.
 		return exit(exitChanges)
 	case slices.ContainsFunc(p.Diagnostics, plans.HidesDifferences):
 		return fail("It is unknown whether there are changes",
@@ -194,7 +195,7 @@ func explain(c *cli.Context, loaded *config.Loaded, planned workflow.Planned) er
 	return printDocument(c, e, render.Explanation)
 }
 
-// writePlan writes a plan as JSON.
+// writePlan writes a plan as JSON. It escapes characters that a terminal would interpret.
 func writePlan(w io.Writer, p *plans.Plan) error {
 	return plans.Encode(layout.Visible(w), p)
 }

@@ -56,20 +56,20 @@ func printPins(c *cli.Context, file string) error {
 		return err
 	}
 	defer f.Close()
-	d, err := plans.DecodeReassignment(f)
+	reassignment, err := plans.DecodeReassignment(f)
 	if err != nil {
 		return fail("Cannot use the reassignment", "%s: %v", file, err)
 	}
-	for _, p := range d.Partitions {
+	for _, p := range reassignment.Partitions {
 		if err := config.CheckTopicName(p.Topic); err != nil {
 			return fail("Cannot use the reassignment", "topic %s: %v", strconv.Quote(p.Topic), err)
 		}
 	}
-	if d.ChoosesLogDirs() {
+	if reassignment.ChoosesLogDirs() {
 		printNotice(c, "Warning: pins cannot keep log_dirs. ballast chooses the log dir of each copy by free space.")
 	}
 	var b bytes.Buffer
-	if err := d.WritePins(&b); err != nil {
+	if err := reassignment.WritePins(&b); err != nil {
 		return err
 	}
 	out, _ := hclfile.Format("pins.hcl", b.Bytes())

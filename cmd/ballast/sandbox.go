@@ -48,7 +48,8 @@ func sandboxCommand() *cli.Command {
 // behaviorNames returns the values of -behave for the help text, four per line.
 func behaviorNames() (text string) {
 	for row := range slices.Chunk(sandbox.Behaviors, 4) {
-		text += "\n\t  " + strings.Trim(fmt.Sprint(row), "[]")
+		names := lists.Map(row, func(b sandbox.Behavior) string { return string(b) })
+		text += "\n\t  " + strings.Join(names, " ")
 	}
 	return text
 }
@@ -92,8 +93,8 @@ func runSandbox(c *cli.Context) error {
 		return fail("Cannot start the sandbox", "%v", err)
 	}
 	defer box.Close()
-	const noCopies = 0
-	link := cmp.Or(linkOf(c), box.WideLink(noCopies))
+	const copyRate = 0 // Without -link, the links are sized for the traffic of clients alone.
+	link := cmp.Or(linkOf(c), box.WideLink(copyRate))
 	printNotice(c, "The sandbox is ready, with network links of %s/s. Press Ctrl-C to stop it.", phrase.Bytes(link))
 	fmt.Fprintln(c.App.Writer, strings.Join(box.Bootstrap(), ","))
 	<-c.Done()
@@ -117,7 +118,7 @@ func sandboxSnapshot(c *cli.Context) (*state.Snapshot, error) {
 	if file == "" {
 		racks := c.Int("racks")
 		if !c.IsSet("racks") {
-			racks = min(racks, c.Int("brokers"))
+			racks = min(racks, c.Int("brokers")) // The default must not make -brokers 1 fail.
 		}
 		snap, err := emptyCluster(c.Int("brokers"), racks)
 		if err == nil {

@@ -78,7 +78,8 @@ func runInterruptibly[T any](
 }
 
 // printErrorsAfterWrites prints the errors of a command that may have changed the cluster, and returns the exit code.
-// That is the given code if all errors are nil. Otherwise it is 3, because 1 promises that nothing was written.
+// That is the given code if all errors are nil. Otherwise it is ExitStopped (3), because the usual code for
+// errors (1) promises that nothing was written.
 func printErrorsAfterWrites(c *cli.Context, code apply.Exit, errs ...error) apply.Exit {
 	for _, err := range errs {
 		if err != nil {

@@ -75,11 +75,12 @@ func runStatus(c *cli.Context) error {
 	if err := printStatus(c, r); err != nil {
 		return err
 	}
-	if !r.NoBrokerAnswers {
-		return nil
+	if r.NoBrokerAnswers {
+		return fail("No broker answers at its advertised address",
+			"The report has only what the bootstrap address returns. "+
+				"Its warnings name each address, the cause and what to try.")
 	}
-	return fail("No broker answers at its advertised address",
-		"The report has only what the bootstrap address returns. Its warnings name each address, the cause and what to try.")
+	return nil
 }
 
 // readWithRates reads the status. If moves are in progress, it reads again after rateWindow, to measure their speed.
@@ -132,7 +133,7 @@ func watchStatus(c *cli.Context, from status.Source) error {
 			}
 			previous = r
 		}
-		_ = sleep(c.Context, every)
+		_ = sleep(c.Context, every) // It fails only on an interrupt, which also ends the loop.
 	}
 	return nil
 }

@@ -49,8 +49,9 @@ func terminalWidth(stream any) int {
 // noColorKey is the key under which cli.App.Metadata has the value of -no-color.
 const noColorKey = "no color"
 
-// readNoColor records -no-color, and removes it if it precedes the command. As in Terraform, the flag is read
-// before all others, so it can come anywhere, and also applies to errors about the command line.
+// readNoColor stores the value of -no-color in the app. It returns args, without the flag if it precedes the command.
+// As in Terraform, the flag is read before all others. So it can come anywhere, and also applies to errors about the
+// command line.
 func readNoColor(app *cli.App, args []string) (rest []string) {
 	noColor, _ := strconv.ParseBool(os.Getenv(envVarsOf("no-color")[0])) // The cli library reports invalid values.
 	for i, arg := range args {

@@ -38,7 +38,7 @@ func throttleCommand() *cli.Command {
 
 func runThrottle(c *cli.Context) error {
 	dir := "."
-	if c.NArg() == 2 {
+	if c.NArg() == 2 { // The arguments are "clear" and DIR.
 		dir = c.Args().Get(1)
 	}
 	cluster, err := workflow.Open(c.Context, optionsOf(c, dir))

@@ -52,8 +52,11 @@ func printValidation(c *cli.Context, v workflow.Validation) error {
 		}
 		shown = append(shown, atLine...)
 	}
-	if err := v.Loaded.Print(c.App.ErrWriter, shown, diagnosticOptions(c)); err != nil || diag.HasErrors(shown) {
+	if err := v.Loaded.Print(c.App.ErrWriter, shown, diagnosticOptions(c)); err != nil {
 		return err
+	}
+	if diag.HasErrors(shown) {
+		return nil // runValidate sets the exit status.
 	}
 	for _, d := range v.Declared {
 		if _, err := fmt.Fprintln(c.App.Writer, validSentence(d, v.Team)); err != nil {

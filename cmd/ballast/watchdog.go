@@ -21,7 +21,8 @@ import (
 const (
 	// slowWait is how long a command can wait silently for one thing, such as a broker's answer.
 	slowWait = 10 * time.Second
-	// maxSilence is how long a command can be silent for any reason. Gates and copies print a line every 30 seconds.
+	// maxSilence is how long a command can be silent for any reason.
+	// It is above 30 seconds, which is how often apply prints a line while it waits or copies.
 	maxSilence = 40 * time.Second
 )
 
@@ -31,7 +32,8 @@ var usesWatchdog = true
 // withWatchdog runs the action under a watchdog, if its command can connect to a cluster.
 func withWatchdog(action cli.ActionFunc) cli.ActionFunc {
 	return func(c *cli.Context) error {
-		if usesWatchdog && findFlag(c.Command, "bootstrap") != nil {
+		canConnect := findFlag(c.Command, "bootstrap") != nil
+		if usesWatchdog && canConnect {
 			stop := startWatchdog(c)
 			defer stop()
 		}
@@ -50,8 +52,8 @@ type watchdog struct {
 
 	// mutex is held during each write, and guards the fields below.
 	mutex      sync.Mutex
-	lastOutput time.Time
-	lastReport time.Time
+	lastOutput time.Time // when the command last printed something
+	lastReport time.Time // when the watchdog last printed its own line
 	isPaused   bool
 	// isMidLine is true if standard error ends in an unfinished line, such as a progress bar.
 	isMidLine bool

@@ -36,7 +36,7 @@ func allocationTitle(d *allocation.Document) string {
 	delete(racks, "")
 	onBrokers := phrase.Count(len(d.Brokers), "broker") + inRacks(len(racks))
 	shape := phrase.Count(d.Partitions, "partition") + " of " + phrase.Count(d.RF, "replica")
-	if d.Existing > 0 {
+	if topicExists := d.Existing > 0; topicExists {
 		return fmt.Sprintf("Topic %q grows from %d to %s, on %s", d.Topic, d.Existing, shape, onBrokers)
 	}
 	return fmt.Sprintf("New topic %q: %s, on %s", d.Topic, shape, onBrokers)
@@ -44,7 +44,7 @@ func allocationTitle(d *allocation.Document) string {
 
 // allocatorName returns the heading of Kafka's column, which names the allocator and its inputs.
 func allocatorName(d *allocation.Document) string {
-	if d.Seed != nil {
+	if isStriped := d.Seed != nil; isStriped {
 		return fmt.Sprintf("Kafka %s, seed %d", d.Allocator, *d.Seed)
 	}
 	return fmt.Sprintf("Kafka %s, start %d, shift %d", d.Allocator, *d.Start, *d.Shift)
@@ -132,12 +132,12 @@ func writeFigures(t *layout.Writer, d *allocation.Document) {
 		return
 	}
 	rows := layout.NewTable(layout.Left("across eligible brokers"), layout.Right("Kafka"), layout.Right("ballast"))
+	// An allocator that could not place the topic has nil figures. Its column shows "-" in every row.
 	none := &allocation.Figures{}
 	kafka := figureFacts(cmp.Or(d.Kafka, none))
 	ballast := figureFacts(cmp.Or(d.Ballast, none))
 	cell := func(f *allocation.Figures, text string) string {
 		if f == nil {
-			// This allocator could not place the topic.
 			return "-"
 		}
 		return cmp.Or(text, "0")

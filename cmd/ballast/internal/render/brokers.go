@@ -58,13 +58,13 @@ func writeBrokers(t *layout.Writer, p *plans.Plan) {
 // relativeChange adds up the fractions by which a broker's bytes, replicas and leaders change. So a new or a drained
 // broker ranks highest, even if it is small, or sizes are unknown.
 func relativeChange(b plans.Broker) float64 {
-	share := func(before, after float64) float64 {
+	fractionChanged := func(before, after float64) float64 {
 		larger := max(before, after, 1) // The 1 avoids a division by 0.
 		return math.Abs(after-before) / larger
 	}
-	return share(float64(b.Before.Bytes), float64(b.After.Bytes)) +
-		share(float64(b.Before.Replicas), float64(b.After.Replicas)) +
-		share(float64(b.Before.Leaders), float64(b.After.Leaders))
+	return fractionChanged(float64(b.Before.Bytes), float64(b.After.Bytes)) +
+		fractionChanged(float64(b.Before.Replicas), float64(b.After.Replicas)) +
+		fractionChanged(float64(b.Before.Leaders), float64(b.After.Leaders))
 }
 
 // writeFoldedBrokers writes that n brokers are left out. The last argument describes them, such as "with
@@ -195,7 +195,7 @@ func valueOr[T any](v *T, otherwise T) T {
 }
 
 // brokerTable returns the table of a plan's brokers. It leaves out the columns that would be empty for all
-// brokers.
+// brokers. A narrow terminal also hides Optional columns, starting with the highest number.
 func brokerTable(list []plans.Broker) (t layout.Table) {
 	type row = plans.Broker
 	anyRow := func(has func(row) bool) bool { return slices.ContainsFunc(list, has) }
@@ -296,8 +296,8 @@ func writeUsageNote(t *layout.Writer, usages []state.Usage) {
 // usageNote returns the note on traffic that goes below a table of brokers, or "" if the table shows no
 // traffic.
 func usageNote(usages []state.Usage) string {
-	known := slices.IndexFunc(usages, func(u state.Usage) bool { return u.NetworkIn != nil })
-	if known < 0 {
+	firstWithTraffic := slices.IndexFunc(usages, func(u state.Usage) bool { return u.NetworkIn != nil })
+	if firstWithTraffic < 0 {
 		return ""
 	}
 	showsEstimate := func(u state.Usage) bool {
@@ -305,7 +305,7 @@ func usageNote(usages []state.Usage) string {
 			return strings.HasPrefix(m.text(u), estimateMark)
 		})
 	}
-	return trafficNote(usages[known].Seconds, slices.ContainsFunc(usages, showsEstimate))
+	return trafficNote(usages[firstWithTraffic].Seconds, slices.ContainsFunc(usages, showsEstimate))
 }
 
 // trafficNote returns a sentence that says which period the traffic rates cover, or "" if that is unknown.

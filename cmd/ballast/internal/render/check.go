@@ -28,17 +28,17 @@ func Check(w io.Writer, r *check.Report, o layout.Options) error {
 			t.Blank()
 		}
 		problems := phrase.Count(len(r.Reasons), "problem")
-		stops := len(r.Without) > 0
+		asksAboutRestart := len(r.Without) > 0
 		switch {
 		case r.Removable:
 			t.Paragraph(layout.Green, "Safe to restart or remove "+phrase.Brokers(r.Without)+".")
-		case r.OK && stops:
+		case r.OK && asksAboutRestart:
 			t.Paragraph(layout.Green, "Safe to restart "+phrase.Brokers(r.Without)+".")
 		case r.OK && slices.ContainsFunc(r.Warnings, func(f check.Finding) bool { return f.Code == check.Accepted }):
 			t.Paragraph(layout.Green, "Healthy, except for the accepted partitions.")
 		case r.OK:
 			t.Paragraph(layout.Green, "Healthy: every partition has a leader and accepts acks=all writes.")
-		case stops:
+		case asksAboutRestart:
 			t.Paragraph(layout.BoldRed, "Not safe to restart "+phrase.Brokers(r.Without)+": "+problems+".")
 		default:
 			t.Paragraph(layout.BoldRed, "Not healthy: "+problems+".")

@@ -36,9 +36,10 @@ func Consumers(w io.Writer, d *consumers.Document, o layout.Options) error {
 			writeNotice(t, n)
 		}
 		if len(d.Groups) == 0 {
-			if d.Plan == "" {
+			hasPlan, resizesTopics := d.Plan != "", len(d.Topics) > 0
+			if !hasPlan {
 				t.Line("No consumer groups found that ballast has permission to see.")
-			} else if len(d.Topics) > 0 {
+			} else if resizesTopics {
 				t.Line("The plan affects none of the consumer groups that ballast has permission to see.")
 			}
 		}
@@ -104,6 +105,8 @@ func writeGroup(t *layout.Writer, g *consumers.Group) {
 		t.Wrapped("  ", "Cannot read this group: "+g.Error+".")
 		return
 	}
+	// A forecast lists the members itself, so only groups without one need this table. Share and streams groups
+	// cannot be predicted: they have neither forecasts nor g.Now.
 	isShareOrStreams := g.Type == state.ShareGroup || g.Type == state.StreamsGroup
 	if isShareOrStreams && len(g.Members) > 0 {
 		writePresentMembers(t, g)
@@ -131,7 +134,7 @@ func writeGroup(t *layout.Writer, g *consumers.Group) {
 
 // writeForecast writes the predicted result of a group's next rebalance with one assignor.
 func writeForecast(t *layout.Writer, g *consumers.Group, f *consumers.Forecast) {
-	if !f.Own {
+	if isAssignorInUse := f.Own; !isAssignorInUse {
 		t.Line("  With assignor %s:", quoteIfNeeded(string(f.Assignor)))
 	}
 	writeForecastMembers(t, g, f.Members)
@@ -150,8 +153,7 @@ func writeForecast(t *layout.Writer, g *consumers.Group, f *consumers.Forecast) 
 	switch {
 	case len(f.Moved)+len(f.Added)+len(f.Gone) == 0:
 		t.Line("  No member is affected.")
-	// This assignor rebalances incrementally (KIP-429).
-	case f.Assignor == "cooperative-sticky":
+	case f.Assignor == "cooperative-sticky": // This assignor rebalances incrementally (KIP-429).
 		t.Line("  The rebalance pauses only the partitions that move (%s).", phrase.Count(f.Rebalances, "rebalance"))
 	default:
 		t.Line("  All members pause during the rebalance, because this assignor is eager.")

@@ -28,7 +28,7 @@ func Drift(w io.Writer, r *drift.Report, o layout.Options) error {
 		temporary := drift.Summarize(r.Transient, t.ShownCount(len(r.Transient), layout.FoldItems))
 		outages := lists.Filter(temporary, drift.Item.IsOutage)
 		writeDifferences(t, "Outages (for their causes, run "+t.Mention(phrase.StatusCommand)+")", outages, layout.Red)
-		urgent, standing := r.SplitWarnings()
+		urgent, recurring := r.SplitWarnings()
 		writeBriefNotices(t, urgent)
 		writeDifferences(t, "Differences", r.Durable, layout.Yellow)
 		writeBlocked(t, r.Blocked)
@@ -39,16 +39,17 @@ func Drift(w io.Writer, r *drift.Report, o layout.Options) error {
 		writeDifferences(t, "Temporary differences", slices.DeleteFunc(temporary, drift.Item.IsOutage), layout.Dim)
 		writeDifferences(t, "Left unchanged", r.Exempt, layout.Dim)
 		writeUndeclared(t, r.Undeclared)
-		for _, alike := range lists.GroupBy(r.Principals, func(p drift.UndeclaredPrincipal) bool { return p.Vital }) {
-			writeUndeclaredPrincipals(t, alike)
+		shouldBeKept := func(p drift.UndeclaredPrincipal) bool { return p.Vital }
+		for _, group := range lists.GroupBy(r.Principals, shouldBeKept) {
+			writeUndeclaredPrincipals(t, group)
 		}
-		writeStandingRisks(t, standing)
+		writeRecurringWarnings(t, recurring)
 		t.Paragraph(layout.Bold, driftSummary(r))
 	})
 }
 
-// writeStandingRisks writes the number of warnings that recur in every run. With -full, it lists them.
-func writeStandingRisks(t *layout.Writer, list []diag.Diagnostic) {
+// writeRecurringWarnings writes the number of warnings that recur in every run. With -full, it lists them.
+func writeRecurringWarnings(t *layout.Writer, list []diag.Diagnostic) {
 	if t.Full || len(list) == 0 {
 		writeBriefNotices(t, list)
 		return
@@ -71,14 +72,13 @@ func writeDifferences(t *layout.Writer, title string, items []drift.Item, colour
 	n := t.ShownCount(len(items), layout.FoldTopics)
 	for _, item := range items[:n] {
 		name := layout.Raw("")
-		if item.Principal != "" {
-			name = t.Paint(colour, "principal "+strconv.Quote(item.Principal)+teamWords(item.Team)+": ")
-		}
-		if item.Address != "" {
-			name = t.Paint(colour, item.Address.Words()+": ")
-		}
-		if item.Topic != "" {
+		switch {
+		case item.Topic != "":
 			name = t.Paint(colour, "topic "+strconv.Quote(item.Topic)+teamWords(item.Team)+": ")
+		case item.Address != "":
+			name = t.Paint(colour, item.Address.Words()+": ")
+		case item.Principal != "":
+			name = t.Paint(colour, "principal "+strconv.Quote(item.Principal)+teamWords(item.Team)+": ")
 		}
 		t.Line("  %s%s", name, item.Detail)
 		t.Remedies("    ", item.Remedies...)
@@ -187,7 +187,7 @@ func driftSummary(r *drift.Report) string {
 		line = "Drift: " + phrase.Count(len(r.Durable), "difference")
 	case r.Failed():
 		line = "Drift is unknown"
-	case r.Errored:
+	case r.Errored: // The errors are only in the files of some teams. The rest was compared.
 		line = "No drift found"
 	case len(r.Unread) > 0:
 		line = "No drift in the parts that could be read"

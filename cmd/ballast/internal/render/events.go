@@ -48,6 +48,9 @@ type Events struct {
 	written bool
 }
 
+// detailIndent indents the details of an event a little further than its message, which follows the time.
+const detailIndent = "            "
+
 // NewEvents returns a view that writes to w.
 func NewEvents(w io.Writer, o EventOptions) *Events { return &Events{EventOptions: o, w: w} }
 
@@ -88,7 +91,7 @@ func (v *Events) Event(e event.Event) {
 	}
 	v.line(e.At, eventColours[e.Kind], message)
 	fmt.Fprint(v.w, blockers)
-	_ = layout.Write(v.w, v.Options, func(t *layout.Writer) { t.Remedies("            ", e.Remedies...) })
+	_ = layout.Write(v.w, v.Options, func(t *layout.Writer) { t.Remedies(detailIndent, e.Remedies...) })
 }
 
 // admit reports whether an event gets a line, and counts it toward the limits of its kind.
@@ -100,7 +103,7 @@ func (v *Events) admit(e event.Event) bool {
 		v.lastProgress = e.At
 		v.lastProgressWritten = time.Now()
 	}
-	if _, isImportant := eventColours[e.Kind]; v.Quiet && !isImportant {
+	if v.Quiet && !isImportantEvent(e) {
 		return false
 	}
 	if e.Kind == event.ThrottleSet && !v.admitThrottle() {
@@ -132,7 +135,8 @@ var routineKinds = []event.Kind{
 }
 
 func isRoutine(e event.Event) bool {
-	return slices.Contains(routineKinds, e.Kind) && len(e.Partitions)+len(e.Throttles) > 0
+	namesPartitionOrThrottle := len(e.Partitions)+len(e.Throttles) > 0
+	return slices.Contains(routineKinds, e.Kind) && namesPartitionOrThrottle
 }
 
 // admitThrottle records that a throttle was set, and reports whether to write that event. Throttles change with every
@@ -184,11 +188,16 @@ var eventColours = map[event.Kind]layout.Style{
 	event.MinISRHeld:     layout.Yellow,
 }
 
+func isImportantEvent(e event.Event) bool {
+	_, hasColour := eventColours[e.Kind]
+	return hasColour
+}
+
 // describeGates returns the line that says that the run is waiting, and a text with the reasons. That text is "" if
 // the reasons are the same as last time.
 func (v *Events) describeGates(e event.Event) (message, blockers string) {
 	var b strings.Builder
-	_ = layout.Write(&b, v.Options, func(t *layout.Writer) { writeBlockers(t, "            ", e.Blockers) })
+	_ = layout.Write(&b, v.Options, func(t *layout.Writer) { writeBlockers(t, detailIndent, e.Blockers) })
 	message = "Waiting"
 	blockers = b.String()
 	if blockers == v.lastBlockers {
@@ -304,7 +313,8 @@ func progressWords(e event.Event) string {
 // given columns, because a line that wraps cannot be redrawn in place.
 func barWords(p *event.Progress, width int) string {
 	parts := []string{p.Delay()}
-	if p.Left >= 0 && p.MovesDone < p.Moves {
+	knowsTimeLeft := p.Left >= 0
+	if knowsTimeLeft && p.MovesDone < p.Moves {
 		parts = append(parts, formatSeconds(max(int64(p.Left), 1))+" left")
 	}
 	if p.Bytes > 0 || p.Rate > 0 {

@@ -70,7 +70,9 @@ func failoverTable(f *state.Failover) []layout.TitledTable {
 		return nil
 	}
 	rows := layout.NewTable(layout.Left("fails"), layout.Right("busiest broker"), layout.Right("sends"))
-	rows.Add(phrase.Brokers(f.Broker.Failed), int32(f.Broker.Broker), perSecond(f.Broker.NetworkOut))
+	afterBrokerFails := f.Broker
+	rows.Add(phrase.Brokers(afterBrokerFails.Failed), int32(afterBrokerFails.Broker),
+		perSecond(afterBrokerFails.NetworkOut))
 	if p := f.Rack; p != nil {
 		rows.Add("rack "+quoteIfNeeded(p.FailedRack), int32(p.Broker), perSecond(p.NetworkOut))
 	}

@@ -57,7 +57,8 @@ func brokersWithChangedLogDirs(p *plans.Plan) []plans.Broker {
 	changedBytes := func(b plans.Broker) (bytes int64) {
 		for _, d := range b.LogDirs {
 			growth := d.UsedAfter - d.UsedBefore
-			bytes += max(growth, -growth)
+			absoluteChange := max(growth, -growth)
+			bytes += absoluteChange
 		}
 		return bytes
 	}
@@ -66,7 +67,8 @@ func brokersWithChangedLogDirs(p *plans.Plan) []plans.Broker {
 	for _, b := range changed {
 		rows += len(b.LogDirs)
 	}
-	if rows > layout.FoldBrokers {
+	isTooLong := rows > layout.FoldBrokers
+	if isTooLong {
 		slices.SortStableFunc(changed, func(a, b plans.Broker) int { return cmp.Compare(changedBytes(b), changedBytes(a)) })
 	}
 	return changed
@@ -146,14 +148,15 @@ func statusLogDirs(r *status.Report, o layout.Options) []layout.TitledTable {
 	}
 	title := "Log dirs"
 	list := severalLogDirs(r)
-	if o.ShownCount(len(list), layout.FoldBrokers) < len(list) {
+	isTooLong := o.ShownCount(len(list), layout.FoldBrokers) < len(list)
+	if isTooLong {
 		title = "Fullest log dirs"
 		slices.SortStableFunc(list, func(a, b brokerDir) int { return cmp.Compare(b.fullness(), a.fullness()) })
 	}
 	dirs := layout.NewTable(layout.Right("broker"), layout.Left("log dir"), layout.Right("replicas").Optional(1),
 		layout.Right("free"), layout.Right("disk"), layout.Left("state"))
 	for _, d := range list {
-		if d.Replicas == nil {
+		if isContentUnknown := d.Replicas == nil; isContentUnknown {
 			dirs.Add(int32(d.broker), d.Path, "", "", "", d.state())
 		} else {
 			dirs.Add(int32(d.broker), d.Path, *d.Replicas, sizeWords(d.UsableBytes), percentUsed(d.used()), d.state())

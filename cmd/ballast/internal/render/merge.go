@@ -37,7 +37,11 @@ func MergeNotes(w io.Writer, notes merge.Notes, o layout.Options) error {
 	})
 }
 
-func isOfEarlierMerge(n merge.Note) bool { return !n.Own && !n.Opened.IsZero() }
+// isOfEarlierMerge reports whether a note is about an open change that is neither new nor in this run's plan.
+func isOfEarlierMerge(n merge.Note) bool {
+	isOpenChange := !n.Opened.IsZero()
+	return isOpenChange && !n.Own
+}
 
 // CancelledChanges writes the merged changes that `ballast cancel` has stopped.
 func CancelledChanges(w io.Writer, keys []plans.Key, o layout.Options) error {
@@ -108,7 +112,7 @@ func topicOfKey(k plans.KeyChange) string {
 // isLowRisk), as after an edit of a defaults block.
 func groupAlike(o layout.Options, keys []plans.KeyChange) [][]plans.KeyChange {
 	const minShared = 6
-	// generalized drops the topic from a key that can share a line. The same change of two topics then has one key.
+	// generalized drops the topic from a change that can share a line. Such changes of two topics then compare equal.
 	generalized := func(k plans.KeyChange) plans.KeyChange {
 		_, isTopic := k.Address.Topic()
 		isTopicSetting := isTopic && k.Field != plans.FieldExists
@@ -135,7 +139,7 @@ func keyLine(k *plans.KeyChange) string {
 		return "- " + k.Words() + " is declared absent: it loses all ALLOW rules and quotas, but keeps its password"
 	case k.Field == plans.FieldAbsent:
 		return "~ " + k.Words() + " is no longer declared absent"
-	case k.Deny && k.Revokes():
+	case k.Deny && k.Revokes(): // The sign shows the effect on access, so a new DENY rule gets "-".
 		return "- " + k.Words() + " is added"
 	case k.Deny:
 		return "+ " + k.Words() + " is removed, which widens access"

@@ -34,7 +34,7 @@ func noticesByTopic(p *plans.Plan) map[string][]diag.Diagnostic {
 // notices is like allNotices, but merges the notices that differ only in their topic.
 func notices(p *plans.Plan) []diag.Diagnostic { return MergeSimilar(allNotices(p)) }
 
-// labelRank orders notices by their label, such as "Error". Lower ranks come first.
+// labelRank orders notices by their label, which is one of noticeWords. Lower ranks come first.
 func labelRank(d diag.Diagnostic) int { return slices.Index(noticeWords, noticeWord(d)) }
 
 // rankWithinLabel orders the notices that have the same label. Lower ranks come first.

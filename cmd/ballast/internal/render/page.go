@@ -141,7 +141,7 @@ type pageBroker struct {
 	// Created is the part of After that comes from new partitions.
 	Created figures `json:"created"`
 
-	// Usage has the values for each column title, such as "disk %". There are two: before and after.
+	// Usage has the values for each column title, such as "disk %". Each title has two values: before and after.
 	Usage map[string][]reading `json:"usage"`
 }
 
@@ -203,14 +203,7 @@ func (p pagePartition) MarshalJSON() ([]byte, error) {
 // it replaces, or else is a copy from the leader. A change of the preferred leader is a flow, too.
 func (d *pageData) addAssignment(a plans.Assignment) {
 	if len(a.Before) == 0 {
-		for i, b := range a.After {
-			if broker := d.brokers[b]; broker != nil {
-				broker.Created[replicasAt]++
-				if i == 0 {
-					broker.Created[leadersAt]++
-				}
-			}
-		}
+		d.addNewPartition(a.After)
 		return
 	}
 	leader := a.LeaderBefore
@@ -223,7 +216,7 @@ func (d *pageData) addAssignment(a plans.Assignment) {
 	for _, to := range added {
 		n := figures{replicasAt: 1}
 		if a.Bytes != nil {
-			n[bytesAt] = *a.Bytes / int64(len(added))
+			n[bytesAt] = *a.Bytes / int64(len(added)) // a.Bytes is the total of all copies.
 		}
 		if from, ok := replaces[to]; ok {
 			d.addFlow(flow{From: from, To: to}, n)
@@ -231,8 +224,21 @@ func (d *pageData) addAssignment(a plans.Assignment) {
 			d.addFlow(flow{From: leader, To: to, Copy: true}, n)
 		}
 	}
-	if a.Before[0] != a.After[0] {
-		d.addFlow(flow{From: a.Before[0], To: a.After[0]}, figures{leadersAt: 1})
+	preferredBefore, preferredAfter := a.Before[0], a.After[0]
+	if preferredBefore != preferredAfter {
+		d.addFlow(flow{From: preferredBefore, To: preferredAfter}, figures{leadersAt: 1})
+	}
+}
+
+// addNewPartition counts a new partition in the Created load of its brokers. The first replica is the leader.
+func (d *pageData) addNewPartition(replicas []state.BrokerID) {
+	for i, b := range replicas {
+		if broker := d.brokers[b]; broker != nil {
+			broker.Created[replicasAt]++
+			if i == 0 {
+				broker.Created[leadersAt]++
+			}
+		}
 	}
 }
 
@@ -257,6 +263,7 @@ func (d *pageData) replacements(added, removed []state.BrokerID) map[state.Broke
 	return pairs
 }
 
+// addFlow adds the load n to the flow with the same From, To and Copy as ends. It creates that flow if necessary.
 func (d *pageData) addFlow(ends flow, n figures) {
 	if d.brokers[ends.From] == nil || d.brokers[ends.To] == nil {
 		return

@@ -30,10 +30,11 @@ func PauseResult(w io.Writer, r apply.PauseResult, localJournal string, o layout
 		writeMoves("not in the journal, and left alone", r.Others)
 		writeReason(t, r.Reason)
 		t.Blank()
-		if r.Exit != apply.ExitDone {
+		hasFailed := r.Exit != apply.ExitDone
+		if hasFailed {
 			t.Command("To try again", phrase.PauseCommand)
 		}
-		if r.Exit != apply.ExitDone || len(r.Slowed)+len(r.Shared) > 0 {
+		if hasFailed || len(r.Slowed)+len(r.Shared) > 0 {
 			t.Command("To cancel the moves", phrase.CancelCommand)
 		}
 		t.Command("To end the pause", phrase.UnpauseCommand)

@@ -88,9 +88,13 @@ func withoutReorderings(changes []plans.Change) (out []plans.Change) {
 	return out
 }
 
-// onlyReordered counts the topics that withoutReorderings removes.
-func onlyReordered(p *plans.Plan) int { return len(p.Changes) - len(withoutReorderings(p.Changes)) }
+// onlyReorderedTopics counts the topics that withoutReorderings removes.
+func onlyReorderedTopics(p *plans.Plan) int {
+	return len(p.Changes) - len(withoutReorderings(p.Changes))
+}
 
+// isReordering reports whether only the order of a partition's followers changes. That order decides which broker
+// leads after a failover.
 func isReordering(a plans.Assignment) bool { return slices.Contains(a.Reasons, plans.ReasonFailover) }
 
 // reorderings counts the partitions whose followers are only reordered.
@@ -147,9 +151,9 @@ func similarityKey(c plans.Change) string {
 	return fmt.Sprint(c.Action, valueWords(c), removesReplicas, movesLeaders)
 }
 
-// namesWithSizes returns the names of the topics of similar changes, each with the size of its copies. There are
-// no sizes for a single topic, or if the topics copy nothing. Runs of numbered names are then shortened. The function
-// mark formats each name.
+// namesWithSizes returns the names of the topics of similar changes, each with the size of its copies. For a
+// single topic, or for topics that copy nothing, it leaves out the sizes and shortens runs of numbered names. The
+// function mark formats each name.
 func namesWithSizes(alike []plans.Change, mark func(name string) string) []string {
 	names := make([]string, len(alike))
 	for i, c := range alike {
@@ -260,7 +264,8 @@ func assignmentWords(c plans.Change, a plans.Assignment) string {
 	if a.Bytes != nil && *a.Bytes > 0 {
 		parts = append(parts, "copies "+phrase.Bytes(*a.Bytes)+" to "+phrase.Brokers(state.Without(a.After, a.Before)))
 	}
-	if len(a.Before) > 0 && a.LeaderBefore != a.LeaderAfter {
+	isNewPartition := len(a.Before) == 0
+	if !isNewPartition && a.LeaderBefore != a.LeaderAfter {
 		parts = append(parts, "leader "+arrow(leaderName(a.LeaderBefore), leaderName(a.LeaderAfter)))
 	}
 	for _, r := range a.Reasons {

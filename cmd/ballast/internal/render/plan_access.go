@@ -28,10 +28,10 @@ type accessList struct {
 // DENY counts as a revocation, and removing a DENY counts as a grant.
 func accessLists(p *plans.Plan) (revocations, grants []accessList) {
 	for _, c := range p.Access {
-		add := func(lists *[]accessList, verb string, acls []state.ACL) {
+		add := func(to *[]accessList, verb string, acls []state.ACL) {
 			if len(acls) > 0 {
 				who, place := plans.AccessAddress(c.Grantee).Words(), sourceSuffix(c.Source.File, c.Source.Line)
-				*lists = append(*lists, accessList{who: who, verb: verb, place: place, acls: acls})
+				*to = append(*to, accessList{who: who, verb: verb, place: place, acls: acls})
 			}
 		}
 		lost, removedDenials := plans.SplitDenials(c.Revocations)
@@ -97,6 +97,7 @@ func (b *markdown) access(label string, lists []accessList) {
 			break
 		}
 		acls := truncateMessage(phrase.List("%s", list.acls))
+		// A list has either only DENY rules or none. A label such as "Grants to" would mislead for DENY rules.
 		if list.acls[0].Deny {
 			b.line("- **%s** %s: %s", truncateMessage(list.who), list.verb, acls)
 		} else {

@@ -108,7 +108,8 @@ func handoverWords(p *plans.Plan) string {
 	var early, twice int
 	for _, c := range p.Changes {
 		for i := range c.Assignments {
-			if a := &c.Assignments[i]; a.Handover && a.Interim != nil {
+			a := &c.Assignments[i]
+			if handsOverBeforeCopy := a.Handover && a.Interim != nil; handsOverBeforeCopy {
 				early++
 				leaderDuringCopy := a.Interim[0]
 				if leaderDuringCopy != a.LeaderAfter {
@@ -143,14 +144,15 @@ func lowerBoundWords(a plans.BoundedCount) string {
 // withoutConfirmations leaves out the moves and elections that only confirm the result of a demotion. For example,
 // if a demotion reorders [1 2 3] to [2 3 1], a later step with the target [2 3 1] has nothing left to do.
 func withoutConfirmations(steps []plans.Step) (out []plans.Step) {
-	demoted := map[state.TopicPartition][]state.BrokerID{}
+	orderAfterDemotion := map[state.TopicPartition][]state.BrokerID{}
 	for _, s := range steps {
 		if s.Kind == plans.Demote {
 			for _, m := range s.Moves {
-				demoted[m.Key()] = m.After
+				orderAfterDemotion[m.Key()] = m.After
 			}
-		} else if len(demoted) > 0 && len(s.Moves) > 0 {
-			s.Moves = lists.Filter(s.Moves, func(m plans.Move) bool { return !slices.Equal(m.After, demoted[m.Key()]) })
+		} else if len(orderAfterDemotion) > 0 && len(s.Moves) > 0 {
+			hasWorkLeft := func(m plans.Move) bool { return !slices.Equal(m.After, orderAfterDemotion[m.Key()]) }
+			s.Moves = lists.Filter(s.Moves, hasWorkLeft)
 			if len(s.Moves) == 0 {
 				continue
 			}
@@ -165,7 +167,8 @@ func takeoverWords(p *plans.Plan) string {
 	var sentences, replaced, retargeted []string
 	for _, c := range p.Changes {
 		for i := range c.Assignments {
-			if a := &c.Assignments[i]; a.Origin != nil {
+			a := &c.Assignments[i]
+			if cancelsRunningMove := a.Origin != nil; cancelsRunningMove {
 				replaced = append(replaced, partitionName(c.Topic, a.Partition))
 			} else if a.Retargets {
 				retargeted = append(retargeted, partitionName(c.Topic, a.Partition))
@@ -232,7 +235,8 @@ func countSubjects(alike []plans.Step) string {
 	return phrase.Count(len(names), noun)
 }
 
-// startsMove reports whether a step has a move that is not in progress yet.
+// startsMove reports whether a step has a move that is not in progress yet. A move that only waits for a
+// running one has the same replicas in Before and After.
 func startsMove(s plans.Step) bool {
 	return slices.ContainsFunc(s.Moves, func(m plans.Move) bool { return !slices.Equal(m.Before, m.After) })
 }

@@ -20,7 +20,7 @@ const (
 	// notableShare is the fraction by which data, traffic or leaders must rise.
 	notableShare = 0.25
 
-	// The rise must also reach these absolute amounts, however little the broker had before.
+	// The rise must also reach these absolute amounts, so that a tiny rise on an almost empty broker gets no line.
 	notableBytes          = 1e9
 	notableBytesPerSecond = 1e6
 	notableLeaders        = 4
@@ -30,6 +30,7 @@ const (
 type gain struct {
 	broker int32
 	// weight ranks the gains of different brokers. It is 0 if no figure rises notably.
+	// Each rise is divided by its limit, so that rises of bytes, leaders and disk use can be compared.
 	weight float64
 	// words has the figures, such as "29 -> 59 GB, disk 71 -> 82 %".
 	words string
@@ -145,7 +146,8 @@ func dataChange(b plans.Broker) string {
 		return ""
 	}
 	_, unit, _ := strings.Cut(after, " ")
-	return strings.TrimSuffix(before, " "+unit) + " -> " + after
+	before = strings.TrimSuffix(before, " "+unit) // If both amounts have the same unit, it is shown once.
+	return before + " -> " + after
 }
 
 // diskChange returns words such as "disk 71 -> 82 %", or "" if the disk use is unknown or looks the same.

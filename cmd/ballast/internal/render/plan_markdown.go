@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"time"
+	"unicode/utf8"
 
 	"github.com/dustin/go-humanize"
 
@@ -37,7 +38,7 @@ const (
 // cluster's state, depends on the argument now.
 func Markdown(w io.Writer, p *plans.Plan, now time.Time) error {
 	var b markdown
-	// The marker includes the label, because two labels can share a cluster id.
+	// The marker includes the cluster's name, because two cluster blocks can have the same cluster id.
 	b.line("<!-- ballast-plan %s -->", truncateMessage(p.Cluster.ID+" "+p.Cluster.Name))
 	b.line("### %s: %s\n", truncateMessage(cmp.Or(p.Cluster.Name, p.Cluster.ID, "ballast")), truncateMessage(planTitle(p)))
 	b.reviewedBlocks(p)
@@ -46,7 +47,7 @@ func Markdown(w io.Writer, p *plans.Plan, now time.Time) error {
 	grants = withoutListed(grants, listed.grants)
 	b.access("Revokes from", withoutListed(revocations, listed.revocations))
 	b.access("Grants to", grants)
-	if !keysExplainPlan(p) {
+	if !keysExplainPlan(p) { // The plan has work that the list "This merge changes" does not cover.
 		b.values(p)
 		b.overview(p)
 	}
@@ -72,7 +73,7 @@ func Markdown(w io.Writer, p *plans.Plan, now time.Time) error {
 		if err := textWithGrants(&details, &rest, grants, layout.Options{Width: 120}); err != nil {
 			return err
 		}
-		const margin = 100 // It covers the fence's language and line breaks.
+		const margin = 100 // These bytes are for the word "text" and the line breaks around the code block.
 		room := layout.MarkdownLimit - b.Len() - len(foot) - margin
 		b.WriteString(layout.Fenced("text", details.String(), room) + "\n")
 	}
@@ -150,12 +151,13 @@ func (b *markdown) overview(p *plans.Plan) {
 			b.line("|  | %s | in the details |", moreTopics(slices.Concat(groups[i:]...)))
 			break
 		}
-		asCode := func(name string) string { return string(layout.Code(shorten(name, 100))) }
+		const maxNameWidth = 100
+		asCode := func(name string) string { return string(layout.Code(shorten(name, maxNameWidth))) }
 		names := namesWithSizes(g, asCode)
 		topics := layout.Raw(layout.Options{}.List(names))
 		b.line("| %s | %s | %s |", verbs[g[0].Action], topics, truncateMessage(changeWords(g...)))
 	}
-	if n := onlyReordered(p); n > 0 {
+	if n := onlyReorderedTopics(p); n > 0 {
 		b.line("| change | %s | only the order of followers |", more(n, "topic"))
 	}
 	b.line("")
@@ -163,12 +165,13 @@ func (b *markdown) overview(p *plans.Plan) {
 
 func truncateMessage(message string) string { return truncateTo(maxMessageLength, message) }
 
-// truncateTo cuts a message to a length, and removes its final period. It counts characters
-// instead of their width, because any number of zero-width characters would fit into the limit.
+// truncateTo cuts a message to a length, and removes its final period. The length is in characters.
+// A limit on the display width would let any number of zero-width characters through.
 func truncateTo(length int, message string) string {
 	text := []rune(strings.TrimSuffix(strings.TrimSpace(message), "."))
 	if len(text) > length {
-		return string(text[:length-2]) + " …"
+		const ellipsis = " …"
+		return string(text[:length-utf8.RuneCountInString(ellipsis)]) + ellipsis
 	}
 	return string(text)
 }

@@ -48,7 +48,7 @@ func blockWords(blocks []config.BlockChange) string {
 }
 
 // maxDiffLine limits the length of a line in a diff, so that one long line cannot push the others out of a
-// comment.
+// comment on a pull request.
 const maxDiffLine = 1000
 
 // blockDiff returns the lines of changed blocks. Each begins with "+", "-" or a space.
@@ -188,20 +188,19 @@ func causeWords(p *plans.Plan) []string {
 	topicVerbs := map[plans.Action]string{plans.Create: "create", plans.Update: "change", plans.Delete: "delete"}
 	work := p.Work()
 	drains := p.Drains()
-	var words []string
+	var ungrouped []string
 	var causes []cause
 	for _, address := range slices.Sorted(maps.Keys(work)) {
 		noun, name, _ := strings.Cut(string(address), ".")
 		grantee, isAccess := address.Grantee()
-		change := work[address].Change
+		topicChange := work[address].Change
 		switch {
 		case address == plans.BalanceAddress:
-			words = append(words, "balance the cluster")
-		// This is a block without a label, such as broker_defaults.
-		case name == "":
-			words = append(words, "change "+noun)
-		case change != nil:
-			causes = append(causes, cause{verb: topicVerbs[change.Action], noun: noun, name: name})
+			ungrouped = append(ungrouped, "balance the cluster")
+		case name == "": // This is a block without a label, such as broker_defaults.
+			ungrouped = append(ungrouped, "change "+noun)
+		case topicChange != nil:
+			causes = append(causes, cause{verb: topicVerbs[topicChange.Action], noun: noun, name: name})
 		case isDead(p, address):
 			causes = append(causes, cause{verb: "replace", noun: "dead broker", name: name})
 		case slices.Contains(drains, address):
@@ -220,7 +219,7 @@ func causeWords(p *plans.Plan) []string {
 			causes = append(causes, cause{verb: "stop managing", noun: "topic", name: d.Topic})
 		}
 	}
-	return append(groupCauses(causes, p.Summary.TopicsUpdate), words...)
+	return append(groupCauses(causes, p.Summary.TopicsUpdate), ungrouped...)
 }
 
 // cause is a declaration that causes changes, in words such as "drain", "broker" and "4".

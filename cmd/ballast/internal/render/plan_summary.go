@@ -28,7 +28,7 @@ func heading(p *plans.Plan) string {
 	return strings.ToUpper(words[:1]) + words[1:]
 }
 
-// includingWork is a value for the parameter withWork.
+// includingWork names the argument withWork in calls of summary and totals.
 const includingWork = true
 
 // summary returns the last line of a plan: its changes, and how many errors it has. withWork adds the copies and
@@ -36,6 +36,8 @@ const includingWork = true
 func summary(p *plans.Plan, withWork bool) string {
 	comparesOnlyAPart := p.Scope.Limited || p.Review != nil
 	var line string
+	// All cases after the first explain a plan that changes nothing in the cluster, the most important reason first.
+	// A key is a setting that a pull request changes in the files.
 	switch {
 	case !p.Empty():
 		line = "Plan: " + totals(p, withWork)
@@ -105,9 +107,12 @@ func totals(p *plans.Plan, withWork bool) string {
 	}
 	does = append(does, logDirWork(p)...)
 	for _, b := range p.Brokers {
-		if b.Cordons != nil && *b.Cordons {
+		if b.Cordons == nil {
+			continue // The plan neither sets nor removes a cordon.
+		}
+		if *b.Cordons {
 			does = append(does, fmt.Sprintf("cordons broker %d", b.ID))
-		} else if b.Cordons != nil {
+		} else {
 			does = append(does, fmt.Sprintf("removes the cordon from broker %d", b.ID))
 		}
 	}

@@ -52,8 +52,8 @@ func textWithGrants(w io.Writer, p *plans.Plan, grants []accessList, o layout.Op
 			writeAccess(t, grants, t.Paint(layout.Green, "+"))
 			writeValues(t, p, harmlessValues)
 			writeChanges(t, harmless)
-			isShortenedList := len(changes) > 0 && !o.Full
-			if n := onlyReordered(p); n > 0 && isShortenedList {
+			listOmitsReorderings := len(changes) > 0 && !o.Full
+			if n := onlyReorderedTopics(p); n > 0 && listOmitsReorderings {
 				t.Line("  … %s with only a new order of followers", more(n, "topic"))
 				t.Blank()
 			}
@@ -159,8 +159,9 @@ func writeChange(t *layout.Writer, c plans.Change, losses []diag.Diagnostic, sho
 		return
 	}
 	values := layout.NewTable(layout.Left(""), layout.Left(""))
-	for _, s := range changedSettings(c) {
-		values.Add(s[0], s[1])
+	for _, setting := range changedSettings(c) {
+		name, oldAndNew := setting[0], setting[1]
+		values.Add(name, oldAndNew)
 	}
 	t.Table("      ", values)
 	if c.InEffect != "" {
@@ -178,9 +179,10 @@ func writeChange(t *layout.Writer, c plans.Change, losses []diag.Diagnostic, sho
 // writeAssignments writes the old and new replicas of each partition. If there are too many, it shows those
 // that copy most.
 func writeAssignments(t *layout.Writer, c plans.Change) {
+	partitionExists := func(a plans.Assignment) bool { return len(a.Before) > 0 }
 	if !t.Full {
 		// The brokers of a new partition put nothing at risk.
-		c.Assignments = lists.Filter(c.Assignments, func(a plans.Assignment) bool { return len(a.Before) > 0 })
+		c.Assignments = lists.Filter(c.Assignments, partitionExists)
 	}
 	n := t.ShownCount(len(c.Assignments), layout.FoldPartitions)
 	shown := highest(c.Assignments, n, func(a plans.Assignment) float64 { return float64(valueOr(a.Bytes, 0)) })
@@ -193,7 +195,7 @@ func writeAssignments(t *layout.Writer, c plans.Change) {
 	rows := layout.NewTable(layout.Left(""), layout.Left(""), layout.Left(""))
 	for i, a := range shown {
 		replicas := "new " + replicaList(t, a.After, nil, layout.Plain)
-		if len(a.Before) > 0 {
+		if partitionExists(a) {
 			padding := strings.Repeat(" ", longest-layout.Width(string(before[i])))
 			replicas = before[i] + layout.Raw(padding) + " -> " + replicaList(t, a.After, a.Before, layout.Green)
 		}

@@ -28,13 +28,16 @@ import (
 func Result(w io.Writer, r apply.Result, o layout.Options) error {
 	return layout.Write(w, o, func(t *layout.Writer) {
 		done := countWords(r.Counts)
+		// A run can write nothing itself, and only wait for the moves that an earlier run has started.
 		onlyAwaitedMoves := r.Moves.Done > 0 && len(r.Applied) == 0 && r.Already == plans.Summary{}
+		// r.Finished only says that all steps were carried out. Some changes can still be missing then.
+		isIncomplete := r.Exit != apply.ExitDone
 		switch {
-		case r.Exit != apply.ExitDone && !r.Finished:
+		case isIncomplete && !r.Finished:
 			writeStopped(t, r)
-		case r.Exit != apply.ExitDone && done != "":
+		case isIncomplete && done != "":
 			t.Paragraph(layout.Yellow, "Incomplete after "+runTime(r)+": "+done+".")
-		case r.Exit != apply.ExitDone:
+		case isIncomplete:
 			t.Paragraph(layout.Yellow, "Incomplete: this run can change nothing more.")
 		case done != "":
 			t.Paragraph(layout.Green, "Done in "+runTime(r)+": "+done+".")
@@ -342,11 +345,11 @@ func notDoneWords(t *layout.Writer, item apply.Left) string {
 		names[i] = partitionName(item.Topic, p)
 	}
 	what := t.List(names)
-	if len(names) == 0 {
-		what = "topic " + strconv.Quote(item.Topic)
-	}
-	if item.Topic == "" {
+	switch {
+	case item.Topic == "":
 		what = item.Address.Words()
+	case len(names) == 0:
+		what = "topic " + strconv.Quote(item.Topic)
 	}
 	return strings.TrimSpace(stepVerb(item.Kind) + " " + what)
 }
@@ -466,13 +469,13 @@ func writeReport(
 
 // RehearsalSummary says what a rehearsal means for the real cluster.
 func RehearsalSummary(result apply.Result) string {
-	what := "take"
-	length := "less than a second"
+	verb := "take"
+	duration := "less than a second"
 	if result.Exit != apply.ExitDone {
-		what = "stop like this after"
+		verb = "stop like this after"
 	}
 	if roundedSeconds := int64(result.Elapsed + 0.5); roundedSeconds > 0 {
-		length = "about " + formatSeconds(roundedSeconds)
+		duration = "about " + formatSeconds(roundedSeconds)
 	}
-	return fmt.Sprintf("This was a rehearsal. On your cluster, apply would %s %s.", what, length)
+	return fmt.Sprintf("This was a rehearsal. On your cluster, apply would %s %s.", verb, duration)
 }

@@ -49,7 +49,7 @@ func (b *markdown) reviewedKeys(p *plans.Plan) listedACLs {
 func keysExplainPlan(p *plans.Plan) bool {
 	listed := lists.Set(lists.Map(shownKeys(p), func(k plans.KeyChange) plans.Address { return k.Address }))
 	for address := range p.Work() {
-		if _, isAccess := address.Grantee(); !isAccess && !listed[address] {
+		if _, isPrincipal := address.Grantee(); !isPrincipal && !listed[address] {
 			return false
 		}
 	}
@@ -94,16 +94,16 @@ func withCosts(lines []changeLine, p *plans.Plan) (out []changeLine) {
 
 // costWords counts the copies, and the other work of some edits.
 func costWords(copies plans.Work, edits []plans.Edit) []string {
-	var n plans.Summary
-	n.Add(slices.Values(edits))
+	var counts plans.Summary
+	counts.Add(slices.Values(edits))
 	if copies.Copies > 0 {
-		n.ReplicasRemoved = 0 // Copies usually replace replicas.
+		counts.ReplicasRemoved = 0 // A copy usually replaces a replica, so the removals would count the same moves again.
 	}
 	return NonEmpty(
 		CountIfAny("copies %s"+sizeSuffix(copies.Bytes), copies.Copies, "replica"),
-		CountIfAny("removes %s", n.ReplicasRemoved, "replica"),
-		CountIfAny("moves %s", n.LeadersMoved, "leader"),
-		CountIfAny("adds %s (cannot be undone)", n.PartitionsAdded, "partition"),
+		CountIfAny("removes %s", counts.ReplicasRemoved, "replica"),
+		CountIfAny("moves %s", counts.LeadersMoved, "leader"),
+		CountIfAny("adds %s (cannot be undone)", counts.PartitionsAdded, "partition"),
 	)
 }
 
@@ -155,7 +155,8 @@ func ruleAttributes(rules string) map[string]string {
 		for name, value := range object {
 			attributes[prefix+name] = asHCL(value)
 		}
-		rules = strings.TrimPrefix(rules[decoder.InputOffset():], " with ")
+		afterObject := rules[decoder.InputOffset():]
+		rules = strings.TrimPrefix(afterObject, " with ")
 	}
 	return attributes
 }

@@ -27,8 +27,8 @@ func Size(w io.Writer, r *sizing.Report, o layout.Options) error {
 		writeNeeds(t, r)
 		writeLimits(t, r)
 		for _, c := range r.Checks {
-			if c.Unchecked != "" {
-				t.Wrapped("- ", "Not checked, "+sizeChecks[c.Code].name+": "+c.Unchecked+".")
+			if whyUnchecked := c.Unchecked; whyUnchecked != "" {
+				t.Wrapped("- ", "Not checked, "+sizeChecks[c.Code].name+": "+whyUnchecked+".")
 			}
 		}
 		writeSizeNotes(t, r)
@@ -50,7 +50,8 @@ func writeSizeNotes(t *layout.Writer, r *sizing.Report) {
 			t.Wrapped("- ", "The network figures include only this topic.")
 		}
 	}
-	if r.Existing > 0 && r.Partitions > r.Existing {
+	growsExistingTopic := r.Existing > 0 && r.Partitions > r.Existing
+	if growsExistingTopic {
 		t.Wrapped("- ", fmt.Sprintf("The topic has %s. If you add more, existing keys map to different partitions.",
 			phrase.Count(r.Existing, "partition")))
 	}
@@ -68,6 +69,7 @@ func inRacks(n int) string {
 	return " in " + phrase.Count(n, "rack")
 }
 
+// needWords describes each need, by its code. If a need has a rate, its words are a format for that rate.
 var needWords = map[string]string{
 	"producers": "producers, at %s/s per partition",
 	"consumers": "consumers, at %s/s per partition",
@@ -178,7 +180,8 @@ func inUnit(n int64, unit sizing.Unit) string {
 	}
 }
 
-// worstOn names the broker that is nearest to its limit.
+// worstOn names the broker that is nearest to its limit. It prefers the measure with one failed broker (c.Dead) to
+// the measure with all brokers alive (c.Alive).
 func worstOn(c sizing.Check) string {
 	switch {
 	case c.Dead != nil && c.Dead.Broker != nil && c.Dead.Failed != nil:

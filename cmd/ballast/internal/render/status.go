@@ -65,7 +65,8 @@ func writeStatus(w io.Writer, d *status.Report, o layout.Options, progressLast b
 // writeCauses writes the name of the cluster with the worst cause of its problems, and then the other causes.
 func writeCauses(t *layout.Writer, d *status.Report) {
 	name := "Cluster " + quoteIfNeeded(cmp.Or(d.ClusterName, d.ClusterID))
-	if d.Causes == 0 {
+	causes := d.Findings[:d.Causes] // The findings begin with the root causes, and d.Causes counts them.
+	if len(causes) == 0 {
 		hasUnhealthy := len(d.Offline)+len(d.UnderMinISR)+len(d.UnderReplicated) > 0
 		isFullyRead := len(d.UnexpectedUnread()) == 0
 		if isFullyRead && !hasUnhealthy {
@@ -75,12 +76,12 @@ func writeCauses(t *layout.Writer, d *status.Report) {
 		t.Blank()
 		return
 	}
-	worst := d.Findings[0]
+	worst, others := causes[0], causes[1:]
 	t.Painted(layout.BoldRed, "", "  ", name+": "+worst.Summary+sourceSuffix(worst.File, worst.Line))
 	t.Wrapped("  ", worst.Detail)
 	t.Remedies("  ", worst.Remedies...)
 	t.Blank()
-	for _, cause := range d.Findings[1:d.Causes] {
+	for _, cause := range others {
 		writeNotice(t, cause)
 	}
 	if symptoms := lists.Filter(d.Findings, isSymptom); len(symptoms) > 0 && !t.Full {
@@ -170,7 +171,8 @@ func journalNotices(d *status.Report, o layout.Options) (out []diag.Diagnostic) 
 		out = append(out, newNotice(diag.SeverityWarning, summary, detail...))
 	}
 	seemsStopped := d.Unfinished && d.Holder == nil
-	if d.IsUnread(state.PartLock) {
+	// The lock is read only if the journal has an unfinished apply.
+	if isHolderUnknown := d.IsUnread(state.PartLock); isHolderUnknown {
 		warn("An apply has not finished, and may still be running")
 	} else if seemsStopped && d.Pause == nil { // During a pause, the stop is intended.
 		summary := "An apply stopped before it finished"
@@ -197,7 +199,8 @@ func journalNotices(d *status.Report, o layout.Options) (out []diag.Diagnostic) 
 // applyWords says who runs an unfinished apply and how far it has come, or returns "".
 func applyWords(d *status.Report) string {
 	var lines []string
-	if d.Unfinished && d.Holder != nil {
+	isRunning := d.Holder != nil // A running apply holds the journal's lock.
+	if d.Unfinished && isRunning {
 		lines = append(lines, "An apply is running: "+d.Holder.String()+".")
 	}
 	if p := d.Progress; p != nil && p.Moves > 0 {
@@ -205,7 +208,7 @@ func applyWords(d *status.Report) string {
 		if p.Bytes > 0 {
 			line += fmt.Sprintf(", %s of %s (%d %%)", phrase.Bytes(p.BytesDone), phrase.Bytes(p.Bytes), 100*p.BytesDone/p.Bytes)
 		}
-		if p.Rate != nil && d.Holder != nil {
+		if p.Rate != nil && isRunning {
 			line += ", " + secondsLeft(p.Left) + " left at the present " + measuredRate(p.Rate)
 		}
 		lines = append(lines, line+".")

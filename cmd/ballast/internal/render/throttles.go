@@ -57,8 +57,9 @@ func throttleTable(o layout.Options, r *status.Report) layout.Table {
 
 // throttledResources names the brokers or topics that have a throttle, or counts them.
 func throttledResources(o layout.Options, same []temporary.Throttle) string {
+	areFewEnoughToName := o.ShownCount(len(same), 1) == len(same)
 	switch {
-	case o.ShownCount(len(same), 1) == len(same): // They are few enough to name.
+	case areFewEnoughToName:
 		return phrase.Fold(same, len(same), func(t temporary.Throttle) string { return Resource(t.Resource) })
 	case same[0].Resource.Type == state.TopicResource:
 		return phrase.Count(len(same), "topic")

@@ -25,9 +25,9 @@ func Topics(w io.Writer, r *topics.Report, o layout.Options) error {
 		}
 		if len(r.Topics) > 0 {
 			isPipe := t.Width <= 0
-			wide := *t
-			wide.Full = t.Full || isPipe // A pipe gets all columns.
-			wide.Table("", rows)
+			tableWriter := *t
+			tableWriter.Full = t.Full || isPipe // A pipe gets all columns.
+			tableWriter.Table("", rows)
 			t.Blank()
 		}
 		if len(r.Topics) == 1 && r.Topics[0].Details != nil {
@@ -87,7 +87,8 @@ func writeTopicDetails(t *layout.Writer, d *topics.Details) {
 }
 
 // topicTable returns a table with a row for each topic, and leaves out empty columns. Principals that can use
-// every listed topic appear once in the returned notes, instead of in each row.
+// every listed topic appear once in the returned notes, instead of in each row. If the table is too wide, the
+// Optional column with the highest number is hidden first.
 func topicTable(o layout.Options, list []topics.Topic) (t layout.Table, notes []string) {
 	type row = topics.Topic
 	always := func(row) bool { return true }
@@ -117,34 +118,40 @@ func topicTable(o layout.Options, list []topics.Topic) (t layout.Table, notes []
 	add(layout.Left("managed by").Optional(7),
 		func(r row) bool { return r.ManagedBy != "" },
 		func(r row) any { return r.ManagedBy })
-	addPrincipals := func(c layout.Column, verb string, of func(row) []string) {
-		common := commonPrincipals(list, of)
+	addPrincipals := func(c layout.Column, verb string, principalsOf func(row) []string) {
+		common := commonPrincipals(list, principalsOf)
 		if len(common) > 0 {
 			notes = append(notes, "These can "+verb+" all listed topics: "+o.List(common))
 		}
-		add(c, func(r row) bool { return of(r) != nil }, func(r row) any {
-			others := slices.DeleteFunc(slices.Clone(of(r)), func(p string) bool { return slices.Contains(common, p) })
-			if len(others) == 0 && len(common) > 0 {
-				return "see below"
-			}
-			return cellOf(o, others, func(p string) string { return strings.TrimPrefix(p, "User:") })
-		})
+		add(c,
+			func(r row) bool { return principalsOf(r) != nil },
+			func(r row) any { return principalsCell(o, principalsOf(r), common) })
 	}
 	addPrincipals(layout.Left("writers").Optional(5), "write", func(r row) []string { return r.Writers })
 	addPrincipals(layout.Left("readers").Optional(6), "read", func(r row) []string { return r.Readers })
 	return t, notes
 }
 
-// commonPrincipals returns the principals that all topics have in common. The given function lists those of
-// one topic. For a single topic, the result is empty.
-func commonPrincipals(list []topics.Topic, of func(topics.Topic) []string) []string {
+// principalsCell lists the principals of one topic. It leaves out the common ones, which are named below the table.
+func principalsCell(o layout.Options, principals, common []string) string {
+	others := slices.DeleteFunc(slices.Clone(principals), func(p string) bool { return slices.Contains(common, p) })
+	if len(others) == 0 && len(common) > 0 {
+		return "see below"
+	}
+	return cellOf(o, others, func(p string) string { return strings.TrimPrefix(p, "User:") })
+}
+
+// commonPrincipals returns the principals that all topics have in common. For a single topic, the result is empty.
+func commonPrincipals(list []topics.Topic, principalsOf func(topics.Topic) []string) []string {
 	if len(list) < 2 {
 		return nil
 	}
 	isMissingSomewhere := func(principal string) bool {
-		return slices.ContainsFunc(list, func(t topics.Topic) bool { return !slices.Contains(of(t), principal) })
+		return slices.ContainsFunc(list, func(t topics.Topic) bool {
+			return !slices.Contains(principalsOf(t), principal)
+		})
 	}
-	return slices.DeleteFunc(slices.Clone(of(list[0])), isMissingSomewhere)
+	return slices.DeleteFunc(slices.Clone(principalsOf(list[0])), isMissingSomewhere)
 }
 
 // cellOf formats a list for a table cell. It returns "unknown" for nil, and "-" for an empty list.

@@ -67,6 +67,7 @@ func configValue(v *string) string {
 // inlineDiff shows the difference between two long values in one line, as [-removed-] and {+added+}. It
 // shortens the equal parts.
 func inlineDiff(before, after string) string {
+	const contextChars = 24
 	d := diffmatchpatch.New()
 	var b strings.Builder
 	for _, part := range d.DiffCleanupSemantic(d.DiffMain(before, after, false)) {
@@ -76,7 +77,7 @@ func inlineDiff(before, after string) string {
 		case diffmatchpatch.DiffInsert:
 			b.WriteString("{+" + part.Text + "+}")
 		default:
-			b.WriteString(shorten(part.Text, 24))
+			b.WriteString(shorten(part.Text, contextChars))
 		}
 	}
 	return b.String()

@@ -33,7 +33,7 @@ func formatSeconds(n int64) string {
 	return withoutZeros.Replace(words)
 }
 
-// withoutZeros removes the smaller units of a duration if they are 0.
+// withoutZeros removes the smaller units of a duration if they are 0: "5h0m0s" becomes "5h".
 var withoutZeros = strings.NewReplacer("d0h", "d", "h0m0s", "h", "m0s", "m")
 
 // elapsed formats how long a run took.
@@ -53,7 +53,7 @@ func timestamp(rfc3339 string) string {
 	return t.UTC().Format(time.RFC3339)
 }
 
-// more returns a number of things that are not shown: "28 more partitions".
+// more says how many items a list leaves out: "28 more partitions".
 func more(n int, noun string) string { return phrase.Count(n, "more "+noun) }
 
 // CountIfAny puts a counted noun into a format: "copies %s" gives "copies 3 replicas". It
@@ -170,7 +170,8 @@ func Initiator(ours bool) string {
 	return "another tool"
 }
 
-// initiatorIn is like Initiator for a status report, which can lack the journal.
+// initiatorIn is like Initiator, but returns "unknown" if the report could not read the journal. Only the journal
+// shows which moves and throttles are ballast's.
 func initiatorIn(r *status.Report, ours bool) string {
 	if r.JournalError != "" {
 		return "unknown"

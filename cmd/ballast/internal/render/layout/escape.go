@@ -85,7 +85,8 @@ func printableASCII(text []byte) int {
 
 // Write escapes p in chunks, so that a large plan is never copied as a whole.
 func (v *visible) Write(p []byte) (written int, err error) {
-	for chunk := range slices.Chunk(p, 64<<10) {
+	const chunkBytes = 64 << 10
+	for chunk := range slices.Chunk(p, chunkBytes) {
 		if err := v.writeChunk(chunk); err != nil {
 			return written, err
 		}
@@ -108,6 +109,7 @@ func (v *visible) writeChunk(p []byte) error {
 			continue
 		}
 		r, n := utf8.DecodeRune(text)
+		// Cc and Cf are the Unicode categories of control and format characters.
 		isHarmless := strings.ContainsRune("\n\t\r", r) || !unicode.In(r, unicode.Cc, unicode.Cf)
 		if isHarmless {
 			out = append(out, text[:n]...)
@@ -124,8 +126,8 @@ func (v *visible) writeChunk(p []byte) error {
 	return err
 }
 
-// MarkdownLimit is the maximum length of a comment, in bytes. GitHub allows 65,536 characters. The rest is for
-// the title, the marker and the link that a CI job adds.
+// MarkdownLimit is the maximum length of a pull request comment, in bytes. GitHub allows 65,536 characters.
+// The rest is for the title, the marker and the link that a CI job adds.
 const MarkdownLimit = 63_000
 
 var manyBackticks = regexp.MustCompile("`{20,}")

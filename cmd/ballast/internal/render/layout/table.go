@@ -60,7 +60,7 @@ func AddColumn[T any](t *Table, items []T, c Column, cell func(T) any) {
 }
 
 // Table writes a table in aligned columns. It hides optional columns that do not fit, and names them below
-// the table. If no column has a title, it writes no header line.
+// the table. If no column has a Head, it writes no header line.
 func (t *Writer) Table(indent string, table Table) {
 	cells := make([][]string, len(table.Rows))
 	widths := make([]int, len(table.Columns))
@@ -83,20 +83,20 @@ func (t *Writer) Table(indent string, table Table) {
 	shown, hidden := fitColumns(table.Columns, widths, maxWidth)
 	line := func(row []string) string {
 		var b strings.Builder
-		for n, i := range shown {
-			if n > 0 {
+		for position, i := range shown {
+			if position > 0 {
 				b.WriteString("  ")
 			}
-			gap := strings.Repeat(" ", widths[i]-Width(row[i]))
+			padding := strings.Repeat(" ", widths[i]-Width(row[i]))
 			if table.Columns[i].Left {
-				b.WriteString(row[i] + gap)
+				b.WriteString(row[i] + padding)
 			} else {
-				b.WriteString(gap + row[i])
+				b.WriteString(padding + row[i])
 			}
 		}
 		return strings.TrimRight(b.String(), " ")
 	}
-	if strings.Join(heads, "") != "" {
+	if hasHeads := strings.Join(heads, "") != ""; hasHeads {
 		t.Line("%s%s", indent, t.Paint(Bold, line(heads)))
 	}
 	for _, row := range cells {
@@ -114,7 +114,8 @@ func (t *Writer) row(line, lastCell string) {
 	const minRoomToWrap = 20
 	otherCells := strings.TrimSuffix(line, lastCell)
 	room := t.LineWidth() - Width(otherCells)
-	overflowsTerminal := t.Width > 0 && Width(line) > t.LineWidth()
+	isTerminal := t.Width > 0
+	overflowsTerminal := isTerminal && Width(line) > t.LineWidth()
 	if !overflowsTerminal || room < minRoomToWrap {
 		t.Line("%s", Raw(line))
 		return
@@ -124,7 +125,7 @@ func (t *Writer) row(line, lastCell string) {
 	t.Painted(cellStyle, Raw(otherCells), indent, Uncoloured(lastCell))
 }
 
-// fitColumns returns the indexes of the columns that fit into a width, and the titles of the others.
+// fitColumns returns the indexes of the columns that fit into a width, and the heads of the others.
 func fitColumns(columns []Column, widths []int, maxWidth int) (shown []int, hidden []string) {
 	const gap = 2
 	total := -gap // The last column has no gap after it.

@@ -121,7 +121,8 @@ func Write(w io.Writer, o Options, draw func(*Writer)) error {
 // the rest. In a pipe, it does not wrap, so that grep finds whole lines.
 func (t *Writer) Line(format string, args ...any) {
 	line := FormatEscaped(phrase.OneLine, format, args)
-	if t.Width <= 0 || Width(line) <= t.LineWidth() {
+	isPipe := t.Width <= 0
+	if isPipe || Width(line) <= t.LineWidth() {
 		t.w.WriteString(line + "\n")
 		return
 	}
@@ -167,20 +168,21 @@ func (t *Writer) Command(purpose string, command phrase.Command) {
 // Wrapped writes a message after a prefix such as an indent or a bullet. It wraps the message, and aligns the
 // further lines with the message's first word.
 func (t *Writer) Wrapped(mark, message string) {
-	t.Painted(Plain, Raw(phrase.OneLine(mark)), strings.Repeat(" ", runewidth.StringWidth(mark)), message)
+	indent := strings.Repeat(" ", runewidth.StringWidth(mark))
+	t.Painted(Plain, Raw(phrase.OneLine(mark)), indent, message)
 }
 
 // Paragraph writes a wrapped message in a colour.
 func (t *Writer) Paragraph(s Style, message string) { t.Painted(s, "", "", message) }
 
-// Painted writes a wrapped message in a colour. The arguments first and next are prefixes: one for the first
-// line, and one for all further lines.
-func (t *Writer) Painted(s Style, first Raw, next, message string) {
-	prefixWidth := max(Width(string(first)), len(next))
-	prefix := first
+// Painted writes a wrapped message in a colour. The first line begins with firstPrefix, and all further lines
+// with nextPrefix.
+func (t *Writer) Painted(s Style, firstPrefix Raw, nextPrefix, message string) {
+	prefixWidth := max(Width(string(firstPrefix)), len(nextPrefix))
+	prefix := firstPrefix
 	for _, line := range phrase.Wrap(phrase.Safe(message), t.LineWidth()-prefixWidth) {
 		t.Verbatim("%s%s", prefix, t.Paint(s, line))
-		prefix = Raw(next)
+		prefix = Raw(nextPrefix)
 	}
 }
 
