@@ -39,8 +39,13 @@ var warnings string
 func Warning(code string) string {
 	for line := range strings.Lines(warnings) {
 		// A row such as "| `code` | meaning |" splits into four cells, of which the first and the last are blank.
-		if cells := strings.Split(line, "|"); len(cells) == 4 && strings.Contains(cells[1], "`"+code+"`") {
-			return strings.TrimSpace(cells[2])
+		cells := strings.Split(line, "|")
+		if len(cells) != 4 {
+			continue
+		}
+		codes, meaning := cells[1], cells[2]
+		if strings.Contains(codes, "`"+code+"`") {
+			return strings.TrimSpace(meaning)
 		}
 	}
 	return ""

@@ -166,7 +166,7 @@ func (r *applyRun) checkCheckout(ctx context.Context, isAttended bool) error {
 	switch {
 	case isShallow:
 		d.Summary = "This shallow clone may lack commit " + commit + ", which was applied last"
-		d.Detail += " --unshallow"
+		d.Detail += " --unshallow" // The detail ends in "git pull".
 	case !errors.Is(why, merge.ErrUnusableCommit): // git has failed.
 		d.Summary = "Cannot check whether this checkout has commit " + commit + ", which was applied last"
 		d.Detail = "The plan can undo merged changes, such as a revocation. The cause: " + why.Error()

@@ -91,10 +91,12 @@ func Make(r Request) *Document {
 		b.Kafka = withKafka[b.ID]
 		b.Ballast = withBallast[b.ID]
 	}
-	if d.Refused == "" {
+	kafkaHasPlacement := d.Refused == ""
+	if kafkaHasPlacement {
 		d.Kafka = figures(&r, d, kafka)
 	}
-	if len(d.Diagnostics) == 0 {
+	ballastHasPlacement := len(d.Diagnostics) == 0
+	if ballastHasPlacement {
 		d.Ballast = figures(&r, d, ballast)
 	}
 	d.Notes = notes(&r, d, existing, ballast)
@@ -107,7 +109,7 @@ func Make(r Request) *Document {
 func placeByBallast(r *Request, d *Document, existing replicas) replicas {
 	t := r.Topic
 	t.Config = map[string]string{}
-	if existing == nil {
+	if isNew := existing == nil; isNew {
 		t.Config[state.MinISRConfig] = "1" // Any valid min ISR gives the same placement.
 	} else {
 		t.ReplicationFactor = 0 // The topic keeps its live replication factor and configs.
@@ -116,6 +118,7 @@ func placeByBallast(r *Request, d *Document, existing replicas) replicas {
 	desired := *r.Desired
 	desired.Topics = []config.Topic{t}
 	desired.Cluster.Hosted = false // The comparison shows ballast's placement even for a hosted cluster.
+	// Drop the declarations that could add other changes or errors to the plan.
 	desired.Absent = nil
 	desired.Policies = nil
 	desired.Principals, desired.AbsentPrincipals, desired.Values = nil, nil, nil

@@ -28,7 +28,8 @@ func loadsOf(partitions replicas) map[state.BrokerID]Load {
 // figures returns how even a placement of the topic is.
 func figures(r *Request, d *Document, topic replicas) *Figures {
 	f := measureBalance(d.Brokers, loadsOf(topic))
-	f.UnevenRacks = unevenRacks(d.Brokers, topic[d.Existing:], r.Desired.Sites.Of)
+	newPartitions := topic[d.Existing:]
+	f.UnevenRacks = unevenRacks(d.Brokers, newPartitions, r.Desired.Sites.Of)
 	var others replicas
 	for i := range r.Snapshot.Topics {
 		if t := &r.Snapshot.Topics[i]; t.Name != r.Topic.Name {

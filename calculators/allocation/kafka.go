@@ -27,7 +27,8 @@ func placeByKafka(r *Request, d *Document, existing replicas) (replicas, error) 
 			random = func(draw int) (replicas, error) {
 				n := len(liveBrokers(r))
 				source := rand.New(rand.NewPCG(0, uint64(draw)))
-				return classic(r, d, source.IntN(n), source.IntN(n))
+				start, shift := source.IntN(n), source.IntN(n)
+				return classic(r, d, start, shift)
 			}
 		}
 	}
@@ -46,7 +47,7 @@ func summarizeDraws(brokers []Broker, existing replicas, n int, random func(draw
 		f := measureBalance(brokers, loadsOf(slices.Concat(existing, added)))
 		mostReplicas = append(mostReplicas, f.Replicas.Most)
 		mostLeaders = append(mostLeaders, f.Leaders.Most)
-		if f.Leaders.Most-f.Leaders.Least < 2 {
+		if isEven := f.Leaders.Most-f.Leaders.Least <= 1; isEven {
 			draws.EvenLeaders++
 		}
 	}
@@ -60,8 +61,8 @@ func summarizeDraws(brokers []Broker, existing replicas, n int, random func(draw
 // a new topic, Kafka chooses at random, and defaultStart returns 0.
 func defaultStart(r *Request) *int {
 	at := 0
-	if live := r.live(); live != nil && len(live.Partitions[0].Replicas) > 0 {
-		leader := live.Partitions[0].Replicas[0]
+	if topic := r.live(); topic != nil && len(topic.Partitions[0].Replicas) > 0 {
+		leader := topic.Partitions[0].Replicas[0]
 		if i := slices.IndexFunc(liveBrokers(r), func(b state.Broker) bool { return b.ID >= leader }); i >= 0 {
 			at = i
 		}

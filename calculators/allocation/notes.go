@@ -10,11 +10,12 @@ import (
 
 // notes returns the sentences that `ballast allocate` prints with the comparison, such as the limits of the
 // simulation.
-func notes(r *Request, d *Document, existing, ballast replicas) []string {
+func notes(r *Request, d *Document, existing, placedByBallast replicas) []string {
 	out := []string{}
 	note := func(format string, args ...any) { out = append(out, fmt.Sprintf(format, args...)) }
 	live := r.live()
-	if live != nil {
+	isNewTopic := live == nil
+	if !isNewTopic {
 		if r.Allocator == Striped {
 			note("Kafka places new partitions as if the topic were new, and ignores its %d existing ones (KAFKA-14437).",
 				d.Existing)
@@ -29,14 +30,14 @@ func notes(r *Request, d *Document, existing, ballast replicas) []string {
 	}
 	if r.Allocator == Striped {
 		note("Kafka places replicas at random. This is one possible placement, for seed %d.", r.Seed)
-	} else if live == nil {
+	} else if isNewTopic {
 		note("Kafka places replicas at random. This is one possible placement, for start index %d and shift %d.",
 			*d.Start, *d.Shift)
 	}
 	out = append(out, brokerNotes(d.Brokers, r.Allocator)...)
 	moved := 0
 	for p, list := range existing {
-		if !slices.Equal(list, ballast[p]) {
+		if !slices.Equal(list, placedByBallast[p]) {
 			moved++
 		}
 	}

@@ -13,7 +13,7 @@ import (
 // or else the defaults for its name. If name is "", it makes up an unused name.
 //
 // The replication factor is the first of these that is not 0: the argument factor, the declared
-// one, the live one, and 3. It fails if the topic's name is invalid.
+// one, the live one, and 3. Topic fails if the topic's name is invalid.
 func Topic(d *config.Desired, snap *state.Snapshot, name string, factor int) (config.Topic, error) {
 	if name == "" {
 		name = "new-topic"
@@ -28,11 +28,11 @@ func Topic(d *config.Desired, snap *state.Snapshot, name string, factor int) (co
 	if declared := d.Topic(name); declared != nil {
 		t = *declared
 	}
-	present := 0
+	liveFactor := 0
 	if live := snap.Topic(name); live != nil && len(live.Partitions) > 0 {
-		present = len(live.Partitions[0].Target())
+		liveFactor = len(live.Partitions[0].Target())
 	}
 	t.Name = name
-	t.ReplicationFactor = cmp.Or(factor, t.ReplicationFactor, present, 3)
+	t.ReplicationFactor = cmp.Or(factor, t.ReplicationFactor, liveFactor, 3)
 	return t, nil
 }

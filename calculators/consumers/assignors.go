@@ -23,6 +23,9 @@ const (
 // Assignors lists all assignors in the order in which they are shown.
 var Assignors = []Assignor{Range, RoundRobin, Sticky, CooperativeSticky}
 
+// In this file, m, t and p are the indexes of a member, a topic and a partition. Partitions are numbered across all
+// topics. A member claims a partition if it reports that it owns the partition.
+
 // assign distributes partitions over members as an assignor does. It also returns how many rebalances that
 // takes.
 func assign(a Assignor, members []member, s *state.Snapshot) (_ Assignment, rebalances int) {
@@ -150,14 +153,15 @@ func (g *indexedGroup) cooperative() (owners []int, rebalances int) {
 // withhold leaves each partition that changes its owner unassigned for this rebalance. It reports
 // whether another rebalance follows, which happens if any member has to give up a partition.
 func (g *indexedGroup) withhold(owners []int) (again bool) {
-	again = g.hasStaleClaims
+	again = g.hasStaleClaims // A member must give up a partition that no longer exists, or has no subscribers.
 	sameSubscriptions := g.sameSubscriptions()
-	for p, claims := range g.claims {
-		to := owners[p]
-		again = again || slices.ContainsFunc(claims, func(m int) bool { return m != to })
+	for p, claimants := range g.claims {
+		newOwner, latestClaimant := owners[p], g.presentOwners[p]
+		mustGiveUp := func(m int) bool { return m != newOwner }
+		again = again || slices.ContainsFunc(claimants, mustGiveUp)
 		// With equal subscriptions, only the latest claim counts as ownership.
-		changesOwner := !slices.Contains(claims, to) || (sameSubscriptions && to != g.presentOwners[p])
-		if len(claims) > 0 && changesOwner {
+		changesOwner := !slices.Contains(claimants, newOwner) || (sameSubscriptions && newOwner != latestClaimant)
+		if len(claimants) > 0 && changesOwner {
 			owners[p] = nobody
 		}
 	}

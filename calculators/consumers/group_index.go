@@ -99,13 +99,13 @@ func (g *indexedGroup) partitionCount(topic int) int { return g.first[topic+1] -
 // returns the constant nobody if there is no claim, or if two members tie.
 func (g *indexedGroup) latestClaim(claims []int) int {
 	latest := nobody
-	generation := int32(math.MinInt32)
+	highest := int32(math.MinInt32)
 	for _, m := range claims {
-		switch joined := g.members[m].generation; {
-		case joined > generation:
+		switch generation := g.members[m].generation; {
+		case generation > highest:
 			latest = m
-			generation = joined
-		case joined == generation:
+			highest = generation
+		case generation == highest:
 			latest = nobody
 		}
 	}

@@ -43,16 +43,18 @@ func (r *Reading) ReadGroups(ctx context.Context, client Cluster, globs []string
 	if err != nil {
 		return false, diag.Fail("Cannot read the consumer groups", "%v", err)
 	}
-	keepsOnlyAffected := len(globs) == 0 && r.Plan != ""
+	hasPlan := r.Plan != ""
+	keepsOnlyAffected := len(globs) == 0 && hasPlan
 	for i := range groups {
 		g := &groups[i]
-		isRead := errs[i] == nil
-		mayReadResized := len(resized) > 0 && (!isRead || isAffected(g, resized))
-		affected := mayReadResized || (isRead && hasUnassigned(g, r.Before))
+		isDescribed := errs[i] == nil
+		// A group that could not be described may consume any topic.
+		mayConsumeResized := len(resized) > 0 && (!isDescribed || isAffected(g, resized))
+		affected := mayConsumeResized || (isDescribed && hasUnassigned(g, r.Before))
 		if keepsOnlyAffected && !affected {
 			continue
 		}
-		if !isRead && slices.Contains(globs, g.Name) {
+		if !isDescribed && slices.Contains(globs, g.Name) {
 			missed = true
 		}
 		r.Groups = append(r.Groups, *g)

@@ -92,13 +92,14 @@ func (r *Reading) describe(out *Group, g state.Group, resized []Topic) {
 // predict adds the requested forecasts and the advice to the group's entry in the document. If a
 // forecast is impossible, it adds a note that says why.
 func (r *Reading) predict(out *Group, g *state.Group, resized []Topic) {
-	own, why := ownAssignor(g)
+	own, whyUnknown := ownAssignor(g)
 	assignors := r.Assignors
 	if assignors == nil && own != "" {
 		assignors = []Assignor{own}
 	} else if assignors == nil {
-		out.Notes = append(out.Notes, why)
+		out.Notes = append(out.Notes, whyUnknown)
 	}
+	// The advice is based on the forecast for the group's own assignor, or else on the present assignment.
 	spread := *out.Now
 	for _, a := range assignors {
 		if why := whyAssignorIsUnpredictable(a, g, r.After); why != "" {
@@ -121,7 +122,7 @@ func (r *Reading) predict(out *Group, g *state.Group, resized []Topic) {
 	}
 	var deleted []string
 	for _, t := range resized {
-		if t.After == 0 && reads(g, t.Topic) {
+		if isDeleted := t.After == 0; isDeleted && reads(g, t.Topic) {
 			deleted = append(deleted, t.Topic)
 		}
 	}
@@ -142,7 +143,7 @@ func reads(g *state.Group, topic string) bool {
 }
 
 // isAffected reports whether a change of topics can affect a group: a member reads
-// one of them, or its topics are unknown.
+// one of them, or a member's subscription is unknown.
 func isAffected(g *state.Group, topics []Topic) bool {
 	hidesSubscription := func(m state.GroupMember) bool { return len(m.Topics) == 0 && m.Pattern == "" }
 	if g.ProtocolType == state.ConsumerProtocol && slices.ContainsFunc(g.Members, hidesSubscription) {

@@ -63,9 +63,9 @@ func (s *equalShares) keep(m int, owned []int) {
 		kept = s.maxQuota
 		s.extras--
 		if s.extras == 0 {
-			s.atMin = nil
+			s.atMin = nil // All extra partitions are taken, so no other member can get one.
 		}
-	case s.extras > 0:
+	case s.extras > 0: // The member owns exactly minQuota partitions.
 		s.atMin = append(s.atMin, m)
 	}
 	for _, p := range owned[:kept] {
@@ -95,6 +95,7 @@ func (s *equalShares) fill() {
 		m := s.belowMin[turn]
 		s.give(p, m)
 		if s.count[m] == s.minQuota {
+			// The next member moves up to this index, so turn stays the same.
 			s.belowMin = slices.Delete(s.belowMin, turn, turn+1)
 			s.atMin = append(s.atMin, m)
 		} else {

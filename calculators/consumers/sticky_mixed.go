@@ -34,18 +34,18 @@ func (g *indexedGroup) stickyMixed() []int {
 		}
 	}
 	all := s.mostConstrainedFirst()
-	var given []int
+	var unowned []int
 	for _, p := range all {
 		if s.owners[p] == nobody {
 			m := s.leastLoaded(p)
 			s.owners[p] = m
 			s.count[m]++
-			given = append(given, p)
+			unowned = append(unowned, p)
 		}
 	}
 	s.initial = slices.Clone(s.owners)
 	if !unsubscribed { // Like Kafka, first try to move only the partitions that had no owner.
-		s.evenOut(given)
+		s.evenOut(unowned)
 	}
 	s.evenOut(all)
 	return s.owners
@@ -91,7 +91,8 @@ func (s *mixedShares) partitionToMove(p, to int) int {
 		return p
 	}
 	t := s.topicOf[p]
-	for q := s.first[t]; q < s.first[t+1]; q++ {
+	topicStart, topicEnd := s.first[t], s.first[t+1]
+	for q := topicStart; q < topicEnd; q++ {
 		if s.initial[q] == to && s.owners[q] == from {
 			return q
 		}

@@ -78,7 +78,7 @@ func (w workload) usableBandwidth() int64 {
 // disk measures the log dir with the least free space. It assumes that all log dirs get the same number of
 // replicas, since Kafka puts a new replica into the log dir with the fewest partitions.
 func (w workload) disk(b *Broker, s share) *Measure {
-	free, dirs, known := smallestLogDir(b.LogDirs)
+	free, dirs, known := fullestLogDir(b.LogDirs)
 	if !known {
 		return nil
 	}
@@ -87,13 +87,13 @@ func (w workload) disk(b *Broker, s share) *Measure {
 	replicaSize := w.rate*float64(w.Retention) + segmentSize
 	replicasPerDir := ceilDiv(s.replicas, dirs)
 	needed := state.DiskNeeded(replicaSize*float64(replicasPerDir), w.DiskHeadroom)
-	alreadyStored := b.TopicBytes / dirs
+	alreadyStored := b.TopicBytes / dirs // The topic can keep using the space that it has now.
 	return &Measure{Value: roundUp(needed), Limit: free + alreadyStored}
 }
 
-// smallestLogDir returns the free space of the fullest log dir that accepts replicas, and
+// fullestLogDir returns the free space of the fullest log dir that accepts replicas, and
 // the number of such log dirs.
-func smallestLogDir(list []state.LogDir) (free, dirs int64, known bool) {
+func fullestLogDir(list []state.LogDir) (free, dirs int64, known bool) {
 	for _, d := range list {
 		if !d.AcceptsReplicas() {
 			continue
@@ -147,7 +147,7 @@ func checks(in *Input, r *Report) []Check {
 }
 
 // check compares the brokers with a limit twice: with all of them alive, and after the failure of the broker
-// that burdens the others most.
+// that burdens the others most. The results are Check.Alive and Check.Dead.
 func (l *brokerLimit) check(in *Input, r *Report) Check {
 	c := Check{Code: l.code, Unit: l.unit, Unchecked: l.unchecked}
 	if l.unchecked != "" {
@@ -173,12 +173,14 @@ func (l *brokerLimit) check(in *Input, r *Report) Check {
 // worst returns the measure of the broker that is nearest to its limit, or furthest above it. It returns nil
 // if no broker can be measured.
 func (l *brokerLimit) worst(in *Input, r *Report, brokers []Broker) *Measure {
+	// After a failure, a partition can have fewer replicas. With all brokers alive, it must have all of them.
+	isClusterTooSmall := in.RF > len(in.Brokers)
 	rf := min(in.RF, len(brokers))
 	shares, ok := spread(brokers, evenDomains(brokers, rf), r.Partitions, rf)
 	if !in.Spread || !ok { // After a failure, a rack can have too few brokers for an even spread.
 		shares, ok = spread(brokers, oneDomain(brokers, rf), r.Partitions, rf)
 	}
-	if !ok || in.RF > len(in.Brokers) {
+	if !ok || isClusterTooSmall {
 		return nil
 	}
 	var worst *Measure

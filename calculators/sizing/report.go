@@ -50,8 +50,8 @@ type Input struct {
 	Retention int64
 	// Existing is the present number of partitions.
 	Existing int
-	// Multiple is the number that the partitions are rounded up to a multiple of. With 0, makeReport chooses it from
-	// the brokers or racks.
+	// Multiple rounds the number of partitions up: with 6, a need for 20 partitions gives 24. If Multiple is 0,
+	// makeReport chooses it from the brokers or racks.
 	Multiple int
 
 	Brokers []Broker
@@ -92,7 +92,7 @@ type Report struct {
 	// Consumers is how many members a group needs to keep up.
 	Consumers int     `json:"consumers_needed"`
 	Checks    []Check `json:"checks"`
-	// Broken counts the checks with the verdict Broken.
+	// Broken counts the checks whose limit is exceeded.
 	Broken int `json:"broken"`
 	// HCL is a topic block that declares the result.
 	HCL string `json:"hcl"`
@@ -174,7 +174,7 @@ type Measure struct {
 const (
 	MaxPartitions        = 1_000_000
 	MaxGrowth            = 1000
-	MaxHeadroom          = 99 // It is a percentage.
+	MaxHeadroom          = 99 // It limits NetworkHeadroom, a percentage.
 	MaxReplicationFactor = math.MaxInt16
 )
 

@@ -72,42 +72,43 @@ func countRacks(brokers []Broker) int {
 // The method is water-filling. A level is a number of replicas per unit of weight, and every broker is filled
 // up to it. spread finds the lowest level at which all replicas fit. A domain that reaches its maximum earlier
 // stays at a lower level.
-func spread(brokers []Broker, cluster domain, partitions, rf int) ([]share, bool) {
-	p := int64(partitions)
-	highestLevel := p * levelScale // At this level, every broker holds all partitions.
-	if _, fits := cluster.capacity(brokers, highestLevel, p); !fits || len(brokers) == 0 {
+func spread(brokers []Broker, cluster domain, partitionCount, rf int) ([]share, bool) {
+	partitions := int64(partitionCount)
+	totalReplicas := partitions * int64(rf)
+	highestLevel := partitions * levelScale // At this level, every broker holds all partitions.
+	if _, reachesMin := cluster.capacity(brokers, highestLevel, partitions); !reachesMin || len(brokers) == 0 {
 		return nil, false
 	}
 	totalWeight := int64(0)
 	for _, b := range brokers {
 		totalWeight += weight(b)
 	}
-	hasWeights := slices.ContainsFunc(brokers, func(b Broker) bool { return weight(b) != weight(brokers[0]) })
+	weightsDiffer := slices.ContainsFunc(brokers, func(b Broker) bool { return weight(b) != weight(brokers[0]) })
 	out := make([]share, len(brokers))
 	// fill divides an amount of replicas among the parts of a domain, and in the end among their brokers.
 	var fill func(d domain, amount int64)
 	fill = func(d domain, amount int64) {
-		level := lowestLevel(p, func(level int64) bool {
-			n, fits := d.capacity(brokers, level, p)
-			return fits && n >= amount
+		level := lowestLevel(partitions, func(level int64) bool {
+			n, reachesMin := d.capacity(brokers, level, partitions)
+			return reachesMin && n >= amount
 		})
 		for _, part := range d.parts {
-			n, _ := part.capacity(brokers, level, p)
+			n, _ := part.capacity(brokers, level, partitions)
 			fill(part, n)
 		}
 		for _, b := range d.brokers {
-			replicas := replicasAt(brokers[b], level, p)
+			replicas := replicasAt(brokers[b], level, partitions)
 			shareOf := func(total int64) int64 { return ceilDiv(total*weight(brokers[b]), totalWeight) }
 			// replicasAt rounds a share of 4.2 replicas down to 4, but a real placement can give the broker 5.
-			roundedUp := min(p, shareOf(p*int64(rf)))
-			if hasWeights && roundedUp == replicas+1 {
+			roundedUp := min(partitions, shareOf(totalReplicas))
+			if weightsDiffer && roundedUp == replicas+1 {
 				replicas = roundedUp
 			}
-			leaders := min(replicas, shareOf(p))
+			leaders := min(replicas, shareOf(partitions))
 			out[b] = share{replicas: replicas, leaders: leaders, followers: rf - 1}
 		}
 	}
-	fill(cluster, p*int64(rf))
+	fill(cluster, totalReplicas)
 	return out, true
 }
 
@@ -127,19 +128,19 @@ func replicasAt(b Broker, level, partitions int64) int64 {
 
 // capacity returns how many replicas a domain holds at a level. It also reports whether the domain and
 // all of its parts then reach their minimum.
-func (d domain) capacity(brokers []Broker, level, partitions int64) (sum int64, fits bool) {
-	fits = true
+func (d domain) capacity(brokers []Broker, level, partitions int64) (sum int64, reachesMin bool) {
+	reachesMin = true
 	for _, part := range d.parts {
-		n, partFits := part.capacity(brokers, level, partitions)
+		n, partReachesMin := part.capacity(brokers, level, partitions)
 		sum += n
-		fits = fits && partFits
+		reachesMin = reachesMin && partReachesMin
 	}
 	for _, b := range d.brokers {
 		sum += replicasAt(brokers[b], level, partitions)
 	}
 	least := int64(d.bound.Min) * partitions
 	most := int64(d.bound.Max) * partitions
-	return min(sum, most), fits && sum >= least
+	return min(sum, most), reachesMin && sum >= least
 }
 
 // lowestLevel returns the lowest level for which isEnough is true. If there is none, it returns a level at

@@ -41,29 +41,30 @@ func addEligibleBrokers(in *Input, d *config.Desired, snap *state.Snapshot, t *c
 			in.Brokers[i].LogDirs = b.LogDirs
 		}
 		byID[e.ID] = &in.Brokers[i]
-		in.Spread = in.Spread && e.Rack != ""
+		if e.Rack == "" {
+			in.Spread = false // Spreading over racks needs the rack of every broker.
+		}
 	}
 	for i := range snap.Topics {
 		live := &snap.Topics[i]
-		own := live.Name == t.Name
-		if own {
+		isSizedTopic := live.Name == t.Name
+		if isSizedTopic {
 			in.Existing = len(live.Partitions)
 		}
 		for j := range live.Partitions {
-			tallyReplicas(byID, &live.Partitions[j], own)
+			tallyReplicas(byID, &live.Partitions[j], isSizedTopic)
 		}
 	}
 }
 
-// tallyReplicas adds a partition to the load of its brokers. If the argument own is true, the
-// partition belongs to the topic that is being sized, and adds its bytes. Any other partition adds
-// a replica.
-func tallyReplicas(byID map[state.BrokerID]*Broker, p *state.Partition, own bool) {
+// tallyReplicas adds a partition to the load of its brokers. A partition of the topic that is being sized adds its
+// bytes. Any other partition adds a replica.
+func tallyReplicas(byID map[state.BrokerID]*Broker, p *state.Partition, isSizedTopic bool) {
 	for _, id := range p.Target() {
 		switch b := byID[id]; {
 		case b == nil:
 			// The broker cannot hold the topic, so its load does not matter.
-		case own:
+		case isSizedTopic:
 			b.TopicBytes += p.Size.Bytes
 		default:
 			b.Replicas++

@@ -134,8 +134,8 @@ func (c *cordonLifter) restoreAll() error {
 	const tries, pause = 3, 200 * time.Millisecond
 	for range tries {
 		clear(c.retryAt)
-		var stillNeeded map[state.BrokerID]bool // none
-		if err := c.restore(stillNeeded); err != nil {
+		var keepLifted map[state.BrokerID]bool // none
+		if err := c.restore(keepLifted); err != nil {
 			return err
 		}
 		if len(c.session.View.Live(c.lifted())) == 0 {

@@ -49,14 +49,15 @@ func (c Classic) Place() ([][]state.BrokerID, error) {
 	n := len(brokers)
 	shift := c.Shift
 	for p := c.First; p < c.First+c.Partitions; p++ {
-		if p > 0 && p%n == 0 {
+		startsNextPass := p > 0 && p%n == 0
+		if startsNextPass {
 			shift++
 		}
-		first := (p + c.Start) % n
+		leader := (p + c.Start) % n
 		if racks > 0 {
-			lists = append(lists, placeAcrossRacks(brokers, racks, first, shift*racks, c.RF))
+			lists = append(lists, placeAcrossRacks(brokers, racks, leader, shift*racks, c.RF))
 		} else {
-			lists = append(lists, placeInTurn(brokers, first, shift, c.RF))
+			lists = append(lists, placeInTurn(brokers, leader, shift, c.RF))
 		}
 	}
 	return lists, nil
@@ -105,29 +106,28 @@ func alternateRacks(brokers []state.Broker) []state.Broker {
 	return sorted
 }
 
-// follower returns the index of a partition's i-th follower among n brokers. The argument first is
-// the index of the leader, which is never returned.
-func follower(first, shift, i, n int) int {
+// follower returns the index of a partition's i-th follower among n brokers. It never returns the index of the leader.
+func follower(leader, shift, i, n int) int {
 	distance := 1 + (shift+i)%(n-1) // from 1 to n-1
-	return (first + distance) % n
+	return (leader + distance) % n
 }
 
 // placeInTurn places a partition on brokers without racks.
-func placeInTurn(brokers []state.Broker, first, shift, rf int) []state.BrokerID {
-	list := []state.BrokerID{brokers[first].ID}
+func placeInTurn(brokers []state.Broker, leader, shift, rf int) []state.BrokerID {
+	list := []state.BrokerID{brokers[leader].ID}
 	for i := range rf - 1 {
-		list = append(list, brokers[follower(first, shift, i, len(brokers))].ID)
+		list = append(list, brokers[follower(leader, shift, i, len(brokers))].ID)
 	}
 	return list
 }
 
 // placeAcrossRacks places a partition on brokers with racks. It skips racks that already have a replica of the
 // partition, until all racks have one.
-func placeAcrossRacks(brokers []state.Broker, racks, first, shift, rf int) []state.BrokerID {
-	list := []state.BrokerID{brokers[first].ID}
-	used := map[string]bool{brokers[first].Rack: true}
+func placeAcrossRacks(brokers []state.Broker, racks, leader, shift, rf int) []state.BrokerID {
+	list := []state.BrokerID{brokers[leader].ID}
+	used := map[string]bool{brokers[leader].Rack: true}
 	for i := 0; len(list) < rf; i++ {
-		b := brokers[follower(first, shift, i, len(brokers))]
+		b := brokers[follower(leader, shift, i, len(brokers))]
 		rackAllows := !used[b.Rack] || len(used) == racks
 		if rackAllows && !slices.Contains(list, b.ID) {
 			list = append(list, b.ID)

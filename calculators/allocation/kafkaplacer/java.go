@@ -13,6 +13,7 @@ type javaRandom uint64
 
 const (
 	javaMultiplier = 0x5DEECE66D
+	javaIncrement  = 0xB
 	javaMask       = 1<<48 - 1
 )
 
@@ -20,10 +21,10 @@ func newJavaRandom(seed int64) javaRandom {
 	return javaRandom((uint64(seed) ^ javaMultiplier) & javaMask)
 }
 
-// next31 returns 31 random bits.
+// next31 advances the 48-bit state, and returns its highest 31 bits.
 func (r *javaRandom) next31() int32 {
-	*r = (*r*javaMultiplier + 0xB) & javaMask
-	return int32(*r >> 17)
+	*r = (*r*javaMultiplier + javaIncrement) & javaMask
+	return int32(*r >> (48 - 31))
 }
 
 // intN is nextInt(n): it returns a number from 0 to n-1.
@@ -61,8 +62,9 @@ func javaHash(s string) uint32 {
 // hashMapOrder returns the racks in the iteration order of a java.util.HashMap. It assumes that the keys are the
 // racks' names, and that they were added in the given order.
 func hashMapOrder(racks []*rack) []*rack {
-	buckets := uint32(16)
-	for float64(len(racks)) > 0.75*float64(buckets) {
+	const initialCapacity, loadFactor = 16, 0.75 // These are the defaults of HashMap.
+	buckets := uint32(initialCapacity)
+	for float64(len(racks)) > loadFactor*float64(buckets) {
 		buckets *= 2
 	}
 	out := slices.Clone(racks)

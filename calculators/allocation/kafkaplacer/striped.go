@@ -55,7 +55,7 @@ type placer struct {
 	inTurn []*rack
 	// alive is the number of live brokers.
 	alive int
-	// placed counts the partitions since the last shuffle.
+	// placed counts the partitions since the last shuffle. The rings use it as the number of the current partition.
 	placed int
 	// first is the index in inTurn of the rack that the next partition starts with.
 	first int
@@ -99,6 +99,7 @@ func (p *placer) rack(name string) *rack {
 
 // place returns the next partition's list.
 func (p *placer) place(rf int) []state.BrokerID {
+	// Kafka shuffles after as many partitions as there are live brokers, so that the pattern does not repeat.
 	if p.placed == p.alive && p.alive > 1 {
 		p.shuffle()
 		p.placed = 0
@@ -152,8 +153,8 @@ type ring struct {
 	ids []state.BrokerID
 	// partition is the partition that is being placed.
 	partition int
-	// index counts the brokers that this partition has already taken.
-	index int
+	// taken counts the brokers that this partition has already taken.
+	taken int
 	// offset is the index in ids of the first broker for this partition.
 	offset int
 }
@@ -171,13 +172,13 @@ func (c *ring) next(partition int) (id state.BrokerID, ok bool) {
 	}
 	if c.partition != partition {
 		c.partition = partition
-		c.index = 0
+		c.taken = 0
 		c.offset = (c.offset + 1) % len(c.ids)
 	}
-	if c.index >= len(c.ids) {
+	if c.taken >= len(c.ids) {
 		return 0, false
 	}
-	id = c.ids[(c.index+c.offset)%len(c.ids)]
-	c.index++
+	id = c.ids[(c.taken+c.offset)%len(c.ids)]
+	c.taken++
 	return id, true
 }
