@@ -18,7 +18,7 @@ const lockPoll = time.Second
 // Lock takes the journal's lock, and reads what earlier runs have left. From then on, another command's
 // Preempt stops this one, as Ctrl-C does. The error is a *Refusal if the lock stays held for LockTimeout.
 func (s *Session) Lock() error {
-	err := s.waitForLock(s.Journal.Lock, "Waiting for the lock of %s, held by %s")
+	err := s.lockAndRead(s.Journal.Lock, "Waiting for the lock of %s, held by %s")
 	if held, isHeld := errors.AsType[*journal.LockedError](err); isHeld {
 		return s.lockRefusal(held, "Another run holds the lock of this cluster's journal",
 			"To wait for it, add -lock-timeout 10m",
@@ -38,7 +38,7 @@ func (s *Session) Lock() error {
 // Preempt is like Lock, but asks the run that holds the lock to stop. Use it only for short commands, because the
 // caller cannot be preempted in turn.
 func (s *Session) Preempt() error {
-	err := s.waitForLock(s.Journal.Preempt, "Asking the run that holds the lock of %s to stop: %s")
+	err := s.lockAndRead(s.Journal.Preempt, "Asking the run that holds the lock of %s to stop: %s")
 	if held, isHeld := errors.AsType[*journal.LockedError](err); isHeld {
 		return s.lockRefusal(held, "The run that holds the lock has not stopped yet",
 			"Repeat this command. If that fails, first end that job or process")
@@ -49,7 +49,19 @@ func (s *Session) Preempt() error {
 // PreemptedBy returns the command that has asked this one to stop, or nil.
 func (s *Session) PreemptedBy() *journal.Holder { return s.preemptedBy.Load() }
 
-// waitForLock calls take until it succeeds or LockTimeout has passed, and then reads the journal. It warns
+// lockAndRead calls waitForLock, and then reads the journal.
+func (s *Session) lockAndRead(take func(context.Context, journal.Holder) error, warning string) (err error) {
+	if err := s.waitForLock(take, warning); err != nil {
+		return err
+	}
+	if s.Recorded, err = s.Journal.Latest(s.ReadCtx); err != nil {
+		return err
+	}
+	s.noteEarlierMoves()
+	return nil
+}
+
+// waitForLock calls take until it succeeds or LockTimeout has passed. It warns
 // once about each holder that it waits for. The warning is a format for the journal's name and the holder.
 func (s *Session) waitForLock(take func(context.Context, journal.Holder) error, warning string) error {
 	defer waits.Begin(s.Ctx, "the lock of "+s.Journal.Name())()
@@ -57,10 +69,7 @@ func (s *Session) waitForLock(take func(context.Context, journal.Holder) error, 
 	for {
 		err := take(s.ReadCtx, s.Holder)
 		if err == nil {
-			if s.Recorded, err = s.Journal.Latest(s.ReadCtx); err == nil {
-				s.noteEarlierMoves()
-			}
-			return err
+			return nil
 		}
 		held, isHeld := errors.AsType[*journal.LockedError](err)
 		isOutOfTime := s.Elapsed()+lockPoll > s.LockTimeout
