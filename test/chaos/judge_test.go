@@ -21,7 +21,7 @@ const internalFactor = 3
 // mismatches returns each way in which the cluster differs from the request, or has a throttle. The excused
 // brokers were down during the run. They can still have a throttle, and the run did not have to use them.
 func mismatches(seen *observation, want request, excused []int32) []string {
-	var found []string
+	found := leftoverThrottles(seen, excused)
 	partitions := map[string]int{}
 	for _, p := range seen.partitions {
 		partitions[p.topic]++
@@ -38,12 +38,17 @@ func mismatches(seen *observation, want request, excused []int32) []string {
 			}
 		}
 	}
+	slices.Sort(found)
+	return found
+}
+
+// leftoverThrottles describes all throttles, except those of the excused brokers.
+func leftoverThrottles(seen *observation, excused []int32) (found []string) {
 	for _, throttle := range seen.throttles {
 		if !slices.Contains(excused, throttle.broker) {
 			found = append(found, throttle.description)
 		}
 	}
-	slices.Sort(found)
 	return found
 }
 
@@ -103,6 +108,8 @@ func rackMismatch(p partition, topic topicRequest, want request, excused []int32
 var (
 	blame = regexp.MustCompile(`(?i)\b(another\s+tool|other\s+tools|somebody|someone|conflicts?:|conflicts\s+with)`)
 	crash = regexp.MustCompile(`panic:|fatal error:|bug\s+in\s+ballast|is\s+not\s+safe\s+to\s+apply`)
+	// movesContinue finds the words of a run that leaves the work of earlier runs unfinished.
+	movesContinue = regexp.MustCompile(`(?m)^Stopped:|of an earlier run still in progress`)
 	// advisedCommand finds a command that ends a line, and that would finish or repair something.
 	advisedCommand = regexp.MustCompile(`(?m)(?:: |^\s+)ballast ((?:apply|elect|throttle clear)\b.*)$`)
 )

@@ -37,9 +37,8 @@ func (tr *trial) play(r round, random *rand.Rand) {
 	tr.finish(run)
 
 	// A merge's exit code covers only that merge, and not the work that an earlier job has left.
-	if run.exitCode == 0 && (wasSettled || !tr.setup.byMerge) {
-		tr.requireMatch("ballast exited with 0", in.victims())
-	}
+	coversRequest := wasSettled || !tr.setup.byMerge
+	tr.judgeSuccess(run, coversRequest, in.victims())
 	if run.exitCode != 0 && wasSettled && injected == 0 && stayedCalm() {
 		tr.fail("ballast exited with %d, although there was no fault", run.exitCode)
 	}
@@ -164,6 +163,10 @@ func (tr *trial) followAdvice(last *command) {
 		}
 		followed = append(followed, advice)
 		last = tr.run(unattended(advice))
+		if strings.HasPrefix(advice, "apply") {
+			coversRequest := advice == "apply"
+			tr.judgeSuccess(last, coversRequest, nil)
+		}
 	}
 	tr.fail("the advice does not converge: %q", followed)
 }
@@ -202,6 +205,20 @@ func (tr *trial) adviceOfDrift() string {
 	return "apply" // Drift names no command for ordinary differences.
 }
 
+// judgeSuccess checks what exit code 0 of an apply promises. Even a run that covers only a part of the request must
+// leave no throttle, unless it says that moves continue.
+func (tr *trial) judgeSuccess(run *command, coversRequest bool, excused []int32) {
+	if run.exitCode != 0 {
+		return
+	}
+	claim := fmt.Sprintf("command %d exited with 0", run.number)
+	if coversRequest {
+		tr.requireMatch(claim, excused)
+	} else if !movesContinue.MatchString(run.output.String()) {
+		tr.requireNone(claim, func(seen *observation) []string { return leftoverThrottles(seen, excused) })
+	}
+}
+
 // requireMatch fails the test unless the cluster matches the request. The claim says what ballast has reported.
 // The excused brokers were down during the run: see mismatches.
 func (tr *trial) requireMatch(claim string, excused []int32) {
@@ -209,12 +226,17 @@ func (tr *trial) requireMatch(claim string, excused []int32) {
 	if moves, _ := tr.observer.moves(tr.t.Context()); len(moves) > 0 && !tr.playedAnotherTool {
 		tr.fail("%s, but %d partitions are still moving", claim, len(moves))
 	}
+	tr.requireNone(claim, func(seen *observation) []string { return mismatches(seen, tr.request, excused) })
+}
+
+// requireNone fails the test if the cluster still has problems after metadataLag.
+func (tr *trial) requireNone(claim string, findProblems func(*observation) []string) {
 	err := tr.await(metadataLag, func() error {
 		seen, err := tr.observer.observeConfigs(tr.t.Context())
 		if err != nil {
 			return err
 		}
-		if found := mismatches(seen, tr.request, excused); len(found) > 0 {
+		if found := findProblems(seen); len(found) > 0 {
 			return errors.New(firstLines(found))
 		}
 		return nil
