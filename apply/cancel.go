@@ -139,38 +139,50 @@ func movesToCancel(
 	lastKnown := lastKnownReplicas(s)
 	unordered = map[state.TopicPartition]bool{}
 	for tp, p := range s.View.Partitions {
-		if !p.InFlight() {
-			if m, wasCancelRequested := s.Recorded.Cancels[tp]; wasCancelRequested && !state.SameSet(p.Replicas, m.After) {
-				// An earlier cancel was killed before it had restored the replica order.
-				moves = append(moves, m)
+		switch {
+		case !p.InFlight():
+			m, wasCancelRequested := s.Recorded.Cancels[tp]
+			if !wasCancelRequested {
+				continue
 			}
-			continue
-		}
-		m := s.RecordedMove(tp)
-		ours := s.Recorded.OwnsMove(tp, p.Target())
-		if !ours {
-			// A cancel restores the set of replicas, but not their order. For another tool's move, the
-			// order is only known if there is a single replica, or if the journal's plan has the
-			// partition.
-			m = plans.Move{
-				Topic:     tp.Topic,
-				Partition: tp.Partition,
-				Before:    state.Without(p.Replicas, p.Adding),
-				After:     p.Target(),
+			if state.SameSet(p.Replicas, m.After) {
+				continue // The move finished before its cancel arrived.
 			}
-			if list := lastKnown[tp]; state.SameSet(list, m.Before) {
-				m.Before = list
-			} else {
-				unordered[tp] = len(m.Before) > 1
-			}
-		}
-		if ours || all {
+			// An earlier cancel was killed before it had restored the replica order.
 			moves = append(moves, m)
-		} else {
-			others = append(others, tp)
+		case s.Recorded.OwnsMove(tp, p.Target()):
+			moves = append(moves, s.RecordedMove(tp))
+		default:
+			m, isOrderKnown := moveOfOtherTool(tp, p, lastKnown[tp])
+			if !isOrderKnown {
+				unordered[tp] = true
+			}
+			if all {
+				moves = append(moves, m)
+			} else {
+				others = append(others, tp)
+			}
 		}
 	}
 	return moves, unordered, others
+}
+
+// moveOfOtherTool describes a running move that ballast did not start. Kafka shows the old replicas, but not their
+// order. The order is known only if lastKnown has the same replicas, or if there is a single one.
+func moveOfOtherTool(
+	tp state.TopicPartition, p *state.Partition, lastKnown []state.BrokerID,
+) (m plans.Move, isOrderKnown bool) {
+	m = plans.Move{
+		Topic:     tp.Topic,
+		Partition: tp.Partition,
+		Before:    state.Without(p.Replicas, p.Adding),
+		After:     p.Target(),
+	}
+	if state.SameSet(lastKnown, m.Before) {
+		m.Before = lastKnown
+		return m, true
+	}
+	return m, len(m.Before) <= 1
 }
 
 // lastKnownReplicas returns the replica list of each partition in the journal's plan. That is the planned

@@ -263,7 +263,7 @@ func (l *loop) updateStatus(t *step.Task, seen step.Observation) {
 // unless it is known to be undone or has waited for too long.
 func (l *loop) awaitWrite(t *step.Task, seen step.Observation) {
 	now := l.session.View.At
-	isPastGracePeriod := t.MismatchLasts(now)
+	isPastGracePeriod := t.MismatchLasts(now) // The first call for a mismatch also sets t.MismatchSince.
 	t.Late = now.Sub(t.MismatchSince) >= session.LateAfter
 	sightings := l.lag.watch(t, seen.Answers)
 	info := t.Kind.Info()

@@ -148,12 +148,16 @@ func (p preflight) approved() error {
 // A hold is a min ISR that ballast has lowered temporarily. It does not count as a change, so the plan is compared
 // with the value from before the hold. The exception is a plan that itself assumes the lowered value.
 func (p preflight) notStale() error {
-	unknownToPlan := lists.Filter(p.session.Recorded.SortedSettings(), func(s temporary.Setting) bool {
-		assumed := p.job.Plan.Assumptions.Overrides[s.Of][s.Name]
-		assumesTemporaryValue := s.IsOurs(&assumed)
-		return !assumesTemporaryValue
-	})
-	items := plans.Stale(p.job.Plan, temporary.WithoutHolds(p.session.View.Snapshot, unknownToPlan))
+	var toUndo []temporary.Setting
+	for _, setting := range p.session.Recorded.SortedSettings() {
+		assumed := p.job.Plan.Assumptions.Overrides[setting.Of][setting.Name]
+		if assumesTemporaryValue := setting.IsOurs(&assumed); assumesTemporaryValue {
+			continue
+		}
+		toUndo = append(toUndo, setting)
+	}
+	beforeHolds := temporary.WithoutHolds(p.session.View.Snapshot, toUndo)
+	items := plans.Stale(p.job.Plan, beforeHolds)
 	return session.RefuseIfStale(append(items, p.unplannedHolds()...))
 }
 
@@ -200,10 +204,12 @@ func (p preflight) supported() error {
 // movesReadable refuses a plan with moves if ballast is not allowed to list the reassignments in progress.
 // Without that list, the run could not see a move start or end.
 func (p preflight) movesReadable() error {
+	if len(p.job.StepsOf(plans.Reassign)) == 0 {
+		return nil
+	}
 	var denials []string
 	for _, u := range p.session.View.Unread {
-		deniesList := u.What == state.PartReassignments && u.Cause.IsDenial()
-		if deniesList && len(p.job.StepsOf(plans.Reassign)) > 0 {
+		if u.What == state.PartReassignments && u.Cause.IsDenial() {
 			denials = append(denials, u.Reason)
 		}
 	}

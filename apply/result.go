@@ -52,8 +52,8 @@ func finishRun(l *loop, o Options, stop error) Result {
 	res.notePause(l.session)
 	res.Throttles, res.HeldMinISR = l.settings.Remaining()
 	if stop == nil && l.onlyUnrelatedRemain() {
-		moves := phrase.Count(len(lists.Filter(l.tasks, isUnfinished)), "move")
-		l.session.Advise(moves+" of an earlier run still in progress, with temporary settings",
+		unrelated := phrase.Count(len(lists.Filter(l.tasks, isUnfinished)), "move")
+		l.session.Advise(unrelated+" of an earlier run still in progress, with temporary settings",
 			diag.Remedy{Purpose: "To watch", Command: phrase.StatusCommand})
 		res.omitUnrelatedMoves()
 	}
@@ -260,20 +260,25 @@ func (res *Result) count(v *session.View, tasks []*step.Task) {
 		topics[t.Topic] = topic
 	}
 	for _, c := range res.Plan.Changes {
-		topic := topics[c.Topic]
-		if topic.unfinished && c.Action != plans.Update {
-			continue // Only an update can count in part.
-		}
-		sum := &res.Already
-		if topic.ours {
-			sum = &res.Counts
-		}
+		res.countChange(v, c, topics[c.Topic])
+	}
+}
+
+// countChange counts the completed part of a topic's change.
+func (res *Result) countChange(v *session.View, c plans.Change, topic topicOutcome) {
+	sum := &res.Already
+	if topic.ours {
+		sum = &res.Counts
+	}
+	switch {
+	case !topic.unfinished:
 		done := completedPart(v, c, topic)
-		topicsUpdated := sum.TopicsUpdate
 		sum.Add(done.Edits())
-		if topic.unfinished {
-			sum.TopicsUpdate = topicsUpdated // The finished edits count, but the topic itself does not.
-		}
+	case c.Action == plans.Update: // Only an update can count in part.
+		done := completedPart(v, c, topic)
+		fullyUpdated := sum.TopicsUpdate
+		sum.Add(done.Edits())
+		sum.TopicsUpdate = fullyUpdated // Add also counts the topic as updated, which it is not yet.
 	}
 }
 

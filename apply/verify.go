@@ -126,8 +126,8 @@ func markUnverified(remainder []plans.Unmet, isSurprise func(plans.Unmet) bool) 
 // moves, the first try reuses the last round's metadata, because no cleanup has happened since.
 func finalMetadata(s *session.Session, plan *plans.Plan, isRetry bool) (*state.Snapshot, error) {
 	isMove := func(step plans.Step) bool { return step.Kind == plans.Reassign || step.Kind == plans.MoveLogDir }
-	viewMayLackTopics := len(s.View.Unconfirmed) > 0
-	if isRetry || viewMayLackTopics || slices.ContainsFunc(plan.Steps, isMove) {
+	viewHasStaleTopics := len(s.View.Unconfirmed) > 0
+	if isRetry || viewHasStaleTopics || slices.ContainsFunc(plan.Steps, isMove) {
 		return s.Cluster.Metadata(s.ReadCtx, topicsToVerify(plan))
 	}
 	live := *s.View.Snapshot

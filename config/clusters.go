@@ -105,9 +105,8 @@ func (l *loader) dropOtherClusters() {
 	for _, kind := range slices.Sorted(maps.Keys(l.blocks)) {
 		var kept []*hcl.Block
 		for _, syntax := range l.blocks[kind] {
-			supportsClusters := schema.HasName(syntax.Type, "clusters")
-			isDecidedAsWhole := supportsClusters && !hasClustersPerElement(syntax)
-			if !isDecidedAsWhole || l.existsInCluster(syntax, l.ctx) {
+			isInAllClusters := !schema.HasName(syntax.Type, "clusters")
+			if isInAllClusters || hasClustersPerElement(syntax) || l.existsInCluster(syntax, l.ctx) {
 				kept = append(kept, syntax)
 			}
 		}

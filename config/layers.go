@@ -139,12 +139,12 @@ func readLayer(b *block) *layer {
 	for key, c := range configs {
 		path := "config." + key
 		out.stated[path] = sourceOf(c.at)
-		if isNull := !c.invalid && c.text == ""; isNull {
-			continue
-		}
-		if c.invalid {
+		switch {
+		case c.invalid:
 			out.invalid = append(out.invalid, path)
-		} else {
+		case c.text == "": // The config is null, which only hides the value of lower layers.
+			continue
+		default:
 			out.Settings.Config[key] = c.text
 		}
 		out.Settings.Lines[path] = sourceOf(c.at)

@@ -53,53 +53,75 @@ func (r policyRead) valueIn(ctx *hcl.EvalContext) cty.Value {
 // lookup(MAP, KEY, …), MAP[KEY], contains(keys(MAP), KEY), contains(LIST, WORD), and a comparison of
 // change.action with a word.
 func (l *loader) readsOf(condition hclsyntax.Expression) []policyRead {
+	paths := map[hcl.Range]hcl.Traversal{}
 	reads := map[hcl.Range]policyRead{}
 	for _, path := range condition.Variables() {
 		if slices.Contains([]string{"topic", "change", "plan"}, path.RootName()) {
+			paths[path.SourceRange()] = path
 			reads[path.SourceRange()] = policyRead{path: path}
 		}
 	}
 	// Narrow each reference to the part that is used. For example, lookup(topic.config, "a", "") reads only key "a".
-	narrowed := maps.Clone(reads)
 	_ = hclsyntax.VisitAll(condition, func(node hclsyntax.Node) hcl.Diagnostics {
-		whole, part, isKey := l.selectionIn(node)
-		if whole == nil {
+		s, isSelection := l.selectionIn(node)
+		if !isSelection {
 			return nil
 		}
-		call, isCall := hcl.UnwrapExpression(whole).(*hclsyntax.FunctionCallExpr)
-		asksForKey := !isKey && isCall && call.Name == "keys" && len(call.Args) == 1
-		if asksForKey {
-			whole = call.Args[0]
-		}
-		r, isReference := reads[whole.Range()]
-		word, isConstant := l.plainText(part)
-		switch {
-		case !isReference, !isConstant: // There is nothing to narrow.
-		case isKey, asksForKey:
-			path := append(slices.Clip(r.path), hcl.TraverseIndex{Key: cty.StringVal(word)})
-			narrowed[whole.Range()] = policyRead{path: path, asksForKey: asksForKey}
-		default:
-			narrowed[whole.Range()] = policyRead{path: r.path, word: &word}
+		at := s.whole.Range()
+		path, isReference := paths[at]
+		text, isConstant := l.plainText(s.part)
+		if isReference && isConstant {
+			reads[at] = narrowedRead(path, s.kind, text)
 		}
 		return nil
 	})
-	return slices.Collect(maps.Values(narrowed))
+	return slices.Collect(maps.Values(reads))
 }
 
-// selectionIn splits a node that reads only a part of a value. For MAP[KEY], it returns MAP, KEY and true. For
-// contains(LIST, WORD), it returns LIST, WORD and false. For a form that readsOf does not list, it returns nil.
-func (l *loader) selectionIn(node hclsyntax.Node) (whole, part hclsyntax.Expression, isKey bool) {
+// valueSelection is an expression that reads only a part of a value.
+type valueSelection struct {
+	kind selectionKind
+	// whole is the map or the value, and part is the key or the word.
+	whole, part hclsyntax.Expression
+}
+
+type selectionKind int
+
+const (
+	valueOfKey     selectionKind = iota // MAP[KEY] or lookup(MAP, KEY, …)
+	presenceOfKey                       // contains(keys(MAP), KEY)
+	presenceOfWord                      // contains(LIST, WORD) or change.action == WORD
+)
+
+// narrowedRead returns the read of one key or word of the value at a path.
+func narrowedRead(path hcl.Traversal, kind selectionKind, keyOrWord string) policyRead {
+	if kind == presenceOfWord {
+		return policyRead{path: path, word: &keyOrWord}
+	}
+	key := hcl.TraverseIndex{Key: cty.StringVal(keyOrWord)}
+	return policyRead{path: append(slices.Clip(path), key), asksForKey: kind == presenceOfKey}
+}
+
+// selectionIn splits a node that reads only a part of a value. It returns false for a form that readsOf does not list.
+func (l *loader) selectionIn(node hclsyntax.Node) (valueSelection, bool) {
 	switch e := node.(type) {
 	case *hclsyntax.IndexExpr:
-		return e.Collection, e.Key, true
+		return valueSelection{kind: valueOfKey, whole: e.Collection, part: e.Key}, true
 	case *hclsyntax.FunctionCallExpr:
-		if (e.Name == "lookup" || e.Name == "contains") && len(e.Args) >= 2 {
-			return e.Args[0], e.Args[1], e.Name == "lookup"
+		if e.Name == "lookup" && len(e.Args) >= 2 {
+			return valueSelection{kind: valueOfKey, whole: e.Args[0], part: e.Args[1]}, true
+		}
+		if e.Name == "contains" && len(e.Args) >= 2 {
+			inner, isCall := hcl.UnwrapExpression(e.Args[0]).(*hclsyntax.FunctionCallExpr)
+			if isCall && inner.Name == "keys" && len(inner.Args) == 1 {
+				return valueSelection{kind: presenceOfKey, whole: inner.Args[0], part: e.Args[1]}, true
+			}
+			return valueSelection{kind: presenceOfWord, whole: e.Args[0], part: e.Args[1]}, true
 		}
 	case *hclsyntax.BinaryOpExpr:
 		if l.text(e.LHS.Range()) == "change.action" {
-			return e.LHS, e.RHS, false
+			return valueSelection{kind: presenceOfWord, whole: e.LHS, part: e.RHS}, true
 		}
 	}
-	return nil, nil, false
+	return valueSelection{}, false
 }

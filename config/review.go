@@ -61,14 +61,14 @@ type reviewLine struct{ shown, hidden string }
 // joinLines returns the text of a block. It marks the lines that differ from an earlier
 // version only in their hidden part.
 func joinLines(lines, earlier []reviewLine) string {
-	hidden := map[string]string{}
+	earlierHidden := map[string]string{}
 	for _, line := range earlier {
-		hidden[line.shown] = line.hidden
+		earlierHidden[line.shown] = line.hidden
 	}
 	var text strings.Builder
 	for _, line := range lines {
 		text.WriteString(line.shown)
-		if was, ok := hidden[line.shown]; ok && was != line.hidden {
+		if was, ok := earlierHidden[line.shown]; ok && was != line.hidden {
 			text.WriteString(" # changed")
 		}
 		text.WriteString("\n")

@@ -211,7 +211,7 @@ func (l *loader) reportCollision(d *Desired, first, second *declaration) {
 // comparisonCost is the cost of checking the lists of a topic against each other. Each config key is compared
 // with ignore_config, each rack with replicas.racks, and each broker with replicas.brokers.
 func comparisonCost(t *Topic) int {
-	bytesOf := func(lists ...[]string) int { return len(strings.Join(slices.Concat(lists...), ",")) }
+	bytesOf := func(names ...[]string) int { return len(strings.Join(slices.Concat(names...), ",")) }
 	const inherited = 100 // This estimates the bytes of keys and racks that come from defaults.
 	keys := bytesOf(slices.Collect(maps.Keys(t.Config))) + inherited
 	racks := bytesOf(t.Leaders.Racks, t.Leaders.Sites, slices.Collect(maps.Keys(t.Replicas.PerRack)))

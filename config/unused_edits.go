@@ -27,14 +27,16 @@ func UnusedEdits(base, head *Loaded) (warnings []diag.Diagnostic) {
 		}
 		earlier := statedTexts(file, before)
 		for _, b := range blocksOf(file, after) {
+			old, existed := earlier[headerOf(b)]
+			if !existed {
+				continue
+			}
 			values := overriddenEverywhere(b, head.Desired)
 			for _, path := range slices.Sorted(maps.Keys(values)) {
 				at := values[path].Range()
-				old := earlier[headerOf(b)] // It is nil for a new block.
 				current := statedText{path: path, text: string(at.SliceBytes(after))}
-				isEdited := old != nil && !old[current]
-				if !isEdited {
-					continue
+				if old[current] {
+					continue // The value was not edited.
 				}
 				name := phrase.OneLine(strings.TrimPrefix(path, "config."))
 				summary := fmt.Sprintf("No cluster uses the new %s of %s", name, headerOf(b))

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"ballast/config"
+	"ballast/internal/lists"
 	"ballast/planner/plans"
 	"ballast/state"
 )
@@ -100,18 +101,23 @@ func undeclaredAccess(d *config.Desired, changes []plans.AccessChange) string {
 
 // accessInScope returns the declared and the live ACLs that a plan with a scope compares, grouped by grantee.
 func accessInScope(d *config.Desired, s *state.Snapshot, scope plans.Scope) []*config.Access {
-	all := slices.DeleteFunc(d.Access(s.ACLs()), func(a *config.Access) bool { return a.Broken })
-	if isMerge := scope.ByKeys; !isMerge {
-		return slices.DeleteFunc(all, func(a *config.Access) bool { return !scope.Has(plans.AccessAddress(a.Grantee)) })
+	valid := slices.DeleteFunc(d.Access(s.ACLs()), func(a *config.Access) bool { return a.Broken })
+	if scope.ByKeys {
+		return accessInMerge(d, s, scope, valid)
 	}
-	isOutside := func(acl state.ACL) bool {
+	return lists.Filter(valid, func(a *config.Access) bool { return scope.Has(plans.AccessAddress(a.Grantee)) })
+}
+
+// accessInMerge is accessInScope for the scope of a merge, which selects single ACLs instead of whole grantees.
+func accessInMerge(d *config.Desired, s *state.Snapshot, scope plans.Scope, valid []*config.Access) []*config.Access {
+	isInScope := func(acl state.ACL) bool {
 		// The key of an absent_principal block brings that principal's ALLOW rules into the scope.
 		goesWithPrincipal := !acl.Deny && scope.HasKey(plans.AbsentKey(acl.Principal)) && config.CanDeclare(acl)
-		return !scope.HasKey(plans.ACLKey(acl)) && !goesWithPrincipal
+		return scope.HasKey(plans.ACLKey(acl)) || goesWithPrincipal
 	}
 	byGrantee := map[config.Grantee]*config.Access{}
-	for _, a := range all {
-		declared := slices.DeleteFunc(a.Declared, isOutside)
+	for _, a := range valid {
+		declared := lists.Filter(a.Declared, isInScope)
 		losesAllAccess := a.IsAbsent && scope.Has(plans.AccessAddress(a.Grantee))
 		if len(declared) > 0 || losesAllAccess {
 			inScope := config.Access{Grantee: a.Grantee, Declared: declared, Block: a.Block, IsAbsent: a.IsAbsent}
@@ -119,7 +125,7 @@ func accessInScope(d *config.Desired, s *state.Snapshot, scope plans.Scope) []*c
 		}
 	}
 	// The plan of a merge can revoke an ACL whose principal no longer has a block.
-	for _, acl := range slices.DeleteFunc(slices.Clone(s.ACLs()), isOutside) {
+	for _, acl := range lists.Filter(s.ACLs(), isInScope) {
 		g := d.GranteeOf(acl)
 		if byGrantee[g] == nil {
 			byGrantee[g] = &config.Access{Grantee: g, Block: &config.Principal{Name: g.Principal}}

@@ -81,7 +81,8 @@ func (b *brokerModel) isFitToLead(p *state.Partition) bool {
 	return b.isAllowedToLead() && b.ReplicaState(p).CanLead()
 }
 
-// isDown reports whether a broker does not run, and keeps its replicas. It is false for a dead or draining broker.
+// isDown reports whether a broker does not run, and keeps its replicas. It is false for a broker that this plan
+// empties.
 func (b *brokerModel) isDown() bool { return !b.Alive && !b.drains }
 
 // isEligibleOnceBack reports whether a broker is down, and can get new replicas once it is back.

@@ -21,18 +21,20 @@ func addUsage(c *clusterModel, after *state.Snapshot, p *plans.Plan) *state.Disk
 		if disk == nil {
 			continue
 		}
-		before := withoutPlan.Broker(row.ID).Planned
-		row.Before.DiskPercent = disk.Percent(before)
-		if !disk.MovesUnknownSizes {
-			var written int64
-			if row.BytesIn > 0 {
-				written = disk.WrittenIn(p.Estimate.Duration())
-			}
-			peakGrowth := row.Peak.Bytes - row.Before.Bytes
-			peak := max(before+peakGrowth, disk.Planned)
-			row.Peak.DiskPercent = disk.Percent(peak + written)
-			row.After.DiskPercent = disk.Percent(disk.Planned + written)
+		usedWithoutPlan := withoutPlan.Broker(row.ID).Planned
+		row.Before.DiskPercent = disk.Percent(usedWithoutPlan)
+		if disk.MovesUnknownSizes {
+			continue
 		}
+		var written int64
+		if row.BytesIn > 0 {
+			written = disk.WrittenIn(p.Estimate.Duration())
+		}
+		usedWithPlan := disk.Planned
+		peakReplicaGrowth := row.Peak.Bytes - row.Before.Bytes
+		usedAtPeak := max(usedWithoutPlan+peakReplicaGrowth, usedWithPlan)
+		row.Peak.DiskPercent = disk.Percent(usedAtPeak + written)
+		row.After.DiskPercent = disk.Percent(usedWithPlan + written)
 	}
 	return withPlan
 }

@@ -112,7 +112,6 @@ func causeInFlight(c *clusterModel, t *topicModel, p *state.Partition, ours bool
 	if !onlyDemotes && !slices.Equal(p.Target(), after) {
 		return "" // The plan wants another list than the move leads to.
 	}
-	onlyReplaces := len(p.Adding) == len(p.Removing)
 	for _, id := range p.Removing {
 		b := c.broker(id)
 		inDrainingLogDir := b.logDirBlocks.At(b.LogDirOf(p)).Drain
@@ -123,6 +122,7 @@ func causeInFlight(c *clusterModel, t *topicModel, p *state.Partition, ours bool
 	// A broker that gets no new replicas is usually being drained outside of the scope.
 	isClosed := func(id state.BrokerID) bool { return c.broker(id).noNewReplicas }
 	servesOtherDrain := slices.ContainsFunc(p.Removing, isClosed)
+	onlyReplaces := len(p.Adding) == len(p.Removing)
 	switch {
 	case servesOtherDrain && onlyReplaces:
 		return ""
@@ -152,20 +152,13 @@ func reasonsFor(c *clusterModel, t *topicModel, p *state.Partition, before, afte
 	reordered := sameBrokers || preferredMovesBack
 	forBalance := balanced.Copies > 0 || (byBalance && sameBrokers)
 
-	// A pin, a drain, a disallowed broker or the balance block explains most replaced replicas. Any other replacement
-	// is attributed to the first rule that applies: the spread over racks and sites, required leaders, or balance by
-	// topic.
+	// A pin, a drain, a disallowed broker or the balance block explains most replaced replicas.
 	replaced := min(len(added), len(removed))
 	explained := len(forced) + balanced.Copies
-	unexplained := !pinned && replaced > explained
-	var broken domain
-	var forSpread bool
-	if unexplained {
-		bounds := boundsOf(c.topology, t, &t.rules.Partitions[p.ID], len(after))
-		broken, forSpread = brokenBound(c.topology, bounds, before, len(after))
+	var inferred plans.Reason
+	if !pinned && replaced > explained {
+		inferred = reasonToReplace(c, t, p, before, after)
 	}
-	forLeader := unexplained && !forSpread && t.want != nil && t.want.Leaders.Required
-	forEvenTopic := unexplained && !forSpread && !forLeader
 
 	reasons := []plans.Reason{}
 	addIf := func(applies bool, reason plans.Reason) {
@@ -182,11 +175,27 @@ func reasonsFor(c *clusterModel, t *topicModel, p *state.Partition, before, afte
 	addIf(len(before) != len(after), plans.ReasonReplicationFactor)
 	slices.Sort(forced)
 	reasons = append(reasons, slices.Compact(forced)...)
-	addIf(forSpread && broken.isSite(), plans.ReasonSite)
-	addIf(forSpread && !broken.isSite(), plans.ReasonRack)
-	addIf(forBalance || forEvenTopic, plans.ReasonBalance)
-	addIf(forLeader || (reordered && !pinned), plans.ReasonLeader)
+	addIf(inferred == plans.ReasonSite, plans.ReasonSite)
+	addIf(inferred == plans.ReasonRack, plans.ReasonRack)
+	addIf(forBalance || inferred == plans.ReasonBalance, plans.ReasonBalance)
+	addIf(inferred == plans.ReasonLeader || (reordered && !pinned), plans.ReasonLeader)
 	return reasons
+}
+
+// reasonToReplace returns the reason for a replaced replica that nothing else explains. It is the first rule that
+// applies: the spread over sites and racks, required leaders, or balance by topic.
+func reasonToReplace(c *clusterModel, t *topicModel, p *state.Partition, before, after []state.BrokerID) plans.Reason {
+	bounds := boundsOf(c.topology, t, &t.rules.Partitions[p.ID], len(after))
+	broken, breaksSpread := brokenBound(c.topology, bounds, before, len(after))
+	switch {
+	case breaksSpread && broken.isSite():
+		return plans.ReasonSite
+	case breaksSpread:
+		return plans.ReasonRack
+	case t.want != nil && t.want.Leaders.Required:
+		return plans.ReasonLeader
+	}
+	return plans.ReasonBalance
 }
 
 // reasonToLeave returns the declaration that forces a partition's replica off a broker, or "".

@@ -108,17 +108,23 @@ func factorChange(t *topicModel) *plans.BeforeAfter {
 	factor := t.want.ReplicationFactor
 	affected := *t.live
 	if len(t.want.Replicas.Pin) > 0 || t.hasWaiting() {
-		affected.Partitions = slices.DeleteFunc(slices.Clone(affected.Partitions), func(p state.Partition) bool {
-			pin, pinned := t.want.Replicas.Pin[p.ID]
-			return (pinned && len(pin) != factor) || t.waits(p.ID)
-		})
+		affected.Partitions = make([]state.Partition, 0, len(t.live.Partitions))
+		for _, p := range t.live.Partitions {
+			if pin, pinned := t.want.Replicas.Pin[p.ID]; pinned && len(pin) != factor {
+				continue
+			}
+			if t.waits(p.ID) {
+				continue
+			}
+			affected.Partitions = append(affected.Partitions, p)
+		}
 	}
 	was := affected.UsualFactor()
 	isDeclared, affectsAny := factor != 0, was != 0
-	if !isDeclared || !affectsAny || was == factor {
-		return nil
+	if isDeclared && affectsAny && was != factor {
+		return &plans.BeforeAfter{Before: was, After: factor}
 	}
-	return &plans.BeforeAfter{Before: was, After: factor}
+	return nil
 }
 
 // newAssignment returns the assignment of an existing partition, and whether anything changes. That can be its

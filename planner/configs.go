@@ -79,12 +79,12 @@ func (r configResolver) overridesToSet(t *topicModel) (out []plans.ConfigChange)
 			now, known = r.inheritance.Inherited(key)
 		}
 		same := known && topicconfig.SameValue(key, now.Value, value)
-		isInherited := now.Source != state.SourceTopic
-		// A value that the topic only inherits still needs its override, or it would follow a new default.
-		set.Pins = same && isInherited
-		if !same || isInherited {
-			out = append(out, set)
+		if same && now.Source == state.SourceTopic {
+			continue
 		}
+		// A value that the topic only inherits still needs its override, or it would follow a new default.
+		set.Pins = same
+		out = append(out, set)
 	}
 	return out
 }

@@ -59,8 +59,13 @@ func allowsCordonChanges(d *config.Desired, b *plans.Broker) bool {
 	// Setting the cordon needs drain = true, and removing it needs drain = false.
 	setsCordon := *b.Cordons
 	return slices.ContainsFunc(d.Brokers, func(block config.Broker) bool {
-		hasDrainAttribute := block.Drain || block.Undrain
-		return block.ID == b.ID && hasDrainAttribute && block.Drain == setsCordon
+		if block.ID != b.ID {
+			return false
+		}
+		if setsCordon {
+			return block.Drain
+		}
+		return block.Undrain && !block.Drain
 	})
 }
 
@@ -149,18 +154,9 @@ func undeclaredMove(c *clusterModel, t *topicModel, action plans.Action, a *plan
 	if len(added)+len(removed) == 0 {
 		return "" // Only the leader changes.
 	}
-	isBeingEmptied := func(id state.BrokerID) bool {
-		emptiesLogDir := len(c.broker(id).logDirBlocks) > 0
-		return c.broker(id).drains || emptiesLogDir
-	}
-	hasUndrain := func(id state.BrokerID) bool { return c.config.DeclaredBroker(id).Undrain }
-	endsDrain := a.OnlyCancels() && lists.All(added, hasUndrain)
 	switch {
 	case t.want == nil:
-		// Without rules, a replica can only leave a broker that is being emptied, or return when its drain ends.
-		canMove := slices.Contains([]topicRole{roleLeavesDraining, roleLeavesDead, roleAbsent, roleBroken}, t.role)
-		hasCause := slices.ContainsFunc(removed, isBeingEmptied) || endsDrain
-		if !canMove || len(added) != len(removed) || !hasCause {
+		if !allowsMoveWithoutRules(c, t, a, added, removed) {
 			return "moves replicas of"
 		}
 	case t.isPinned(a.Partition): // A pin replaces all other rules.
@@ -175,6 +171,25 @@ func undeclaredMove(c *clusterModel, t *topicModel, action plans.Action, a *plan
 			return "changes the number of replicas of"
 		}
 	}
+	return undeclaredBrokerUse(c, t, a, added)
+}
+
+// allowsMoveWithoutRules reports whether a topic without rules can make a move. The move must keep the number of
+// replicas. It must also leave a broker that is being emptied, or return to brokers whose drain has ended.
+func allowsMoveWithoutRules(c *clusterModel, t *topicModel, a *plans.Assignment, added, removed []state.BrokerID) bool {
+	isBeingEmptied := func(id state.BrokerID) bool {
+		emptiesLogDir := len(c.broker(id).logDirBlocks) > 0
+		return c.broker(id).drains || emptiesLogDir
+	}
+	hasUndrain := func(id state.BrokerID) bool { return c.config.DeclaredBroker(id).Undrain }
+	endsDrain := a.OnlyCancels() && lists.All(added, hasUndrain)
+	hasCause := slices.ContainsFunc(removed, isBeingEmptied) || endsDrain
+	canMove := slices.Contains([]topicRole{roleLeavesDraining, roleLeavesDead, roleAbsent, roleBroken}, t.role)
+	return canMove && hasCause && len(added) == len(removed)
+}
+
+// undeclaredBrokerUse names an added broker that is not eligible or whose rack gets too many replicas, or returns "".
+func undeclaredBrokerUse(c *clusterModel, t *topicModel, a *plans.Assignment, added []state.BrokerID) string {
 	for _, id := range added {
 		if b := c.broker(id); b.Unregistered || b.drains || !c.allows(t.want, b) {
 			return fmt.Sprintf("uses broker %d for", id)

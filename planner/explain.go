@@ -137,6 +137,18 @@ func explainPartition(c *clusterModel, topics []*topicModel, t *topicModel, part
 		e.Serves = shownMeasure(balanced.Serves)
 		loadIfMoved = measureIfMoved(c, topics, t, partition)
 	}
+	// Neither a rule nor an extra copy speaks against a contender, so its disk or its load has decided.
+	whyNotChosen := func(contender Alternative, chosen state.BrokerID) string {
+		advantage := ""
+		if contender.Copies < 0 {
+			advantage = "one copy fewer, but "
+		}
+		spared := sparedDisk(c, t, partition, chosen)
+		if spared != nil && spared.Broker == c.broker(contender.Broker).index {
+			return advantage + fmt.Sprintf("its disk would be %.0f %% full", 100*spared.UsedWithCopy)
+		}
+		return advantage + loadIfMoved(chosen, contender.Broker)
+	}
 	for _, id := range e.After {
 		replica := ExplainedReplica{Broker: id, Rack: c.broker(id).Rack, Others: []Alternative{}}
 		replica.Kept = slices.Contains(e.Before, id)
@@ -146,15 +158,8 @@ func explainPartition(c *clusterModel, topics []*topicModel, t *topicModel, part
 				continue
 			}
 			a := alternativeOn(c, t, e, id, other)
-			// If neither a rule nor an extra copy speaks against the broker, its disk or its load has decided.
 			if a.isContender() {
-				spared := sparedDisk(c, t, partition, id)
-				isTooFull := spared != nil && spared.Broker == other.index
-				if isTooFull {
-					a.Verdict += fmt.Sprintf("its disk would be %.0f %% full", 100*spared.UsedWithCopy)
-				} else {
-					a.Verdict += loadIfMoved(id, other.ID)
-				}
+				a.Verdict = whyNotChosen(a, id)
 			}
 			replica.Others = append(replica.Others, a)
 		}
@@ -218,11 +223,23 @@ func rulesOf(c *clusterModel, t *topicModel, partition int32) []string {
 	}
 	eligible := phrase.List("%d", c.alive(c.ids(t.rules.Eligible)))
 	rules := []string{phrase.Count(int(p.RF), "replica") + " on eligible brokers " + eligible}
-	bounds := explainedBounds(c.topology, t, p)
-	for d := range c.namedDomains {
-		if bounds == nil {
-			break
-		}
+	rules = append(rules, domainRules(c.topology, t, p)...)
+	if t.rules.LeaderRequired {
+		rules = append(rules, "leaders only "+t.want.Leaders.Words())
+	}
+	if t.rules.EvenReplicas {
+		rules = append(rules, "replicas balanced by topic")
+	}
+	return rules
+}
+
+// domainRules returns how many replicas of a partition each site and rack must have, in words.
+func domainRules(topo *topology, t *topicModel, p *placement.Partition) (rules []string) {
+	bounds := explainedBounds(topo, t, p)
+	if bounds == nil {
+		return nil
+	}
+	for d := range topo.namedDomains {
 		b := bounds[d.index]
 		isUnbounded := b == placement.Bound{Max: p.RF}
 		if d.isSite() && isUnbounded {
@@ -233,12 +250,6 @@ func rulesOf(c *clusterModel, t *topicModel, partition int32) []string {
 			replicas = phrase.Count(int(b.Min), "replica")
 		}
 		rules = append(rules, fmt.Sprintf("%s in %s", replicas, d))
-	}
-	if t.rules.LeaderRequired {
-		rules = append(rules, "leaders only "+t.want.Leaders.Words())
-	}
-	if t.rules.EvenReplicas {
-		rules = append(rules, "replicas balanced by topic")
 	}
 	return rules
 }
@@ -270,7 +281,7 @@ func replicasAfter(topics ...*topicModel) map[state.BrokerID]int {
 }
 
 // alternativeOn returns what it would cost to put the replica on the other broker instead of on b, or the
-// rule that forbids that.
+// rule that forbids that. It leaves the Verdict of a contender empty.
 func alternativeOn(c *clusterModel, t *topicModel, e *Explanation, b state.BrokerID, other *brokerModel) Alternative {
 	a := Alternative{Broker: other.ID, Rack: other.Rack, Verdict: ruleAgainst(c, t, e, b, other)}
 	a.Allowed = a.Verdict == ""
@@ -287,11 +298,8 @@ func alternativeOn(c *clusterModel, t *topicModel, e *Explanation, b state.Broke
 	if size := t.live.Partitions[e.Partition].CopySize(); a.Copies != 0 && size.Known {
 		a.Bytes = new(int64(a.Copies) * size.Bytes)
 	}
-	switch a.Copies {
-	case 1:
+	if a.Copies > 0 {
 		a.Verdict = "one more copy"
-	case -1:
-		a.Verdict = "one copy fewer, but " // explainPartition completes the sentence.
 	}
 	return a
 }

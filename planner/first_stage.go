@@ -50,19 +50,21 @@ func firstStageOf(c *clusterModel, t *topicModel, a *plans.Assignment, received 
 	isRefused := func(id state.BrokerID) bool { return c.broker(id).isRefusedInLists() }
 	added, removed := state.Without(a.After, a.Before), state.Without(a.Before, a.After)
 
-	// Each copy of the first stage replaces one lost replica. The brokers that Kafka refuses in a list come first,
-	// because this stage must replace all of them.
+	// Each copy of the first stage replaces one lost replica. The stage must replace all that Kafka refuses in a list.
 	lost := lists.Filter(removed, isOffline)
 	refused := lists.Filter(lost, isRefused)
-	lost = slices.Concat(refused, state.Without(lost, refused))
 	copies := max(neededForWrites, len(refused))
 	needsAllCopies := copies >= len(added)
 	if needsAllCopies || copies > len(lost) {
 		return nil
 	}
+	refusedFirst := slices.Concat(refused, state.Without(lost, refused))
+	replacedLater := refusedFirst[copies:]
+
 	slices.SortStableFunc(added, func(x, y state.BrokerID) int { return cmp.Compare(received[x], received[y]) })
+	addedLater := added[copies:]
+
 	// The old replicas that the first stage does not replace stay in the list, in place of the later copies.
-	addedLater, replacedLater := added[copies:], lost[copies:]
 	removedButOnline := state.Without(removed, lost)
 	placeholders := slices.Concat(removedButOnline, replacedLater)
 	first := slices.Concat(state.Without(a.After, addedLater), placeholders)

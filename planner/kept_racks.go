@@ -25,31 +25,38 @@ func keptBounds(topo *topology, p *placement.Partition, eligible []int16) []plac
 	withFewestMoves := evenestSpread(topo, p, eligible)
 	bounds := topo.domains.EvenBounds(p.RF, eligibleIn)
 
-	// A rack is absent if it has no eligible broker for now: it is down, or its drain is outside of the scope.
-	// An absent rack must not raise the upper bound of the other racks, or a restart would start moves.
-	absentBrokers := 0
-	if keepsFactor := len(p.Replicas) == int(p.RF); keepsFactor {
-		isInAbsentRack := func(b *brokerModel) bool {
-			return (b.isDown() || b.noNewReplicas) && eligibleIn[b.rackIndex] == 0
-		}
-		absentBrokers = len(topo.brokersWhere(isInAbsentRack))
-	}
+	keepsFactor := len(p.Replicas) == int(p.RF)
 	// Racks come first among the domains, so a rack's index is also its index in bounds and eligibleIn.
 	switch {
 	case mustKeepRacks(topo, p, eligible):
 		for rack := range topo.racks {
 			bounds[rack] = placement.Exactly(withFewestMoves[rack])
 		}
-	case absentBrokers > 0:
-		eligibleByRack := eligibleIn[:len(topo.racks)]
-		usableRacks := len(lists.Filter(eligibleByRack, func(brokers int16) bool { return brokers > 0 }))
-		// Each absent broker counts as one more rack that takes its share of the replicas.
-		evenShare := placement.Exactly(p.RF).Split(usableRacks + absentBrokers)
-		for rack := range topo.racks {
-			bounds[rack].Max = min(bounds[rack].Max, evenShare.Max)
-		}
+	case keepsFactor:
+		capForAbsentRacks(topo, p, eligibleIn, bounds)
 	}
 	return widenToInclude(bounds, withFewestMoves)
+}
+
+// capForAbsentRacks lowers the racks' upper bounds in place, as if the absent racks took their share of the replicas.
+// Otherwise a restart would raise the bounds of the other racks, and start moves.
+//
+// A rack is absent if it has no eligible broker for now: it is down, or its drain is outside of the scope.
+func capForAbsentRacks(topo *topology, p *placement.Partition, eligibleIn []int16, bounds []placement.Bound) {
+	isInAbsentRack := func(b *brokerModel) bool {
+		return (b.isDown() || b.noNewReplicas) && eligibleIn[b.rackIndex] == 0
+	}
+	absentBrokers := len(topo.brokersWhere(isInAbsentRack))
+	if absentBrokers == 0 {
+		return
+	}
+	eligibleByRack := eligibleIn[:len(topo.racks)]
+	usableRacks := len(lists.Filter(eligibleByRack, func(brokers int16) bool { return brokers > 0 }))
+	// Each absent broker counts as one more rack.
+	evenShare := placement.Exactly(p.RF).Split(usableRacks + absentBrokers)
+	for rack := range topo.racks {
+		bounds[rack].Max = min(bounds[rack].Max, evenShare.Max)
+	}
 }
 
 // mustKeepRacks reports whether a partition needs no new replicas, and has a replica whose rack is
@@ -63,8 +70,10 @@ func mustKeepRacks(topo *topology, p *placement.Partition, eligible []int16) boo
 
 // canStayOn reports whether a partition can keep its replica on a broker.
 func canStayOn(topo *topology, p *placement.Partition, eligible []int16, at int16) bool {
-	needNotBeEligible := topo.brokers[at].isDown() || slices.Contains(p.Stays, at)
-	return (needNotBeEligible || slices.Contains(eligible, at)) && !slices.Contains(p.Lost, at)
+	if slices.Contains(p.Lost, at) {
+		return false
+	}
+	return topo.brokers[at].isDown() || slices.Contains(p.Stays, at) || slices.Contains(eligible, at)
 }
 
 // evenestSpread returns how many replicas of a partition each rack and site holds if as few replicas as

@@ -142,21 +142,25 @@ func withAllowedLeader(topo *topology, p *state.Partition, list []state.BrokerID
 	if !needsOtherLeader || topo.namesUnregistered(list) {
 		return list
 	}
-	firstThat := func(holds func(*brokerModel) bool) int {
-		return slices.IndexFunc(list, func(id state.BrokerID) bool { return holds(topo.broker(id)) })
-	}
-	i := firstThat(func(b *brokerModel) bool { return b.isFitToLead(p) })
-	// If the first replica cannot be elected, settle for a demoted broker, or at last for a replica that lags.
+	i := slices.IndexFunc(list, func(id state.BrokerID) bool { return topo.broker(id).isFitToLead(p) })
 	if i < 0 && cannotBeElected {
-		i = firstThat(func(b *brokerModel) bool { return b.ReplicaState(p).CanLead() })
-	}
-	if i < 0 && cannotBeElected {
-		i = firstThat(func(b *brokerModel) bool { return b.ReplicaState(p).Online() })
+		i = indexOfFallbackLeader(topo, p, list)
 	}
 	if i <= 0 {
 		return list // No replica qualifies, or the best one is first already.
 	}
 	return ledBy(topo, list, list[i])
+}
+
+// indexOfFallbackLeader chooses a leader from a list in which no broker is fit to lead. It prefers a replica that
+// Kafka can elect, even on a demoted broker, to one that lags. It returns -1 if all replicas are offline.
+func indexOfFallbackLeader(topo *topology, p *state.Partition, list []state.BrokerID) int {
+	for i, id := range list {
+		if topo.broker(id).ReplicaState(p).CanLead() {
+			return i
+		}
+	}
+	return slices.IndexFunc(list, func(id state.BrokerID) bool { return topo.broker(id).ReplicaState(p).Online() })
 }
 
 // prefersDemoted reports whether the first broker of a list, or its first live one, has leaders = false.

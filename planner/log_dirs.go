@@ -253,8 +253,8 @@ func (l *layout) move(tp state.TopicPartition, from, to *logdirs.Dir, size state
 }
 
 // placeInLogDirs chooses the log dirs of copies, empties draining log dirs, and evens out the others. It sets
-// p.LogDirMoves, and the LogDirs and DiskTurn of each assignment. The argument ours can be nil. It reports whether
-// ballast started a running move between log dirs.
+// p.LogDirMoves, and the LogDirs and DiskTurn of each assignment. The function ours, which can be nil, reports
+// whether ballast started a running move between log dirs.
 func placeInLogDirs(c *clusterModel, topics []*topicModel, p *plans.Plan, ours func(state.AlterLogDir) bool) *diskPlan {
 	layouts := newLayouts(c, topics, func(*brokerModel) bool { return true })
 	var balanced []*logdirs.Broker

@@ -95,7 +95,7 @@ func (sim *simulation) relieveDisksFirst(c *clusterModel) {
 				break
 			}
 			// DiskFullIn makes a move urgent. It may already be set for a disk that fills sooner.
-			if isUrgent := m.DiskFullIn != 0; !isUrgent {
+			if m.DiskFullIn == 0 {
 				m.DiskFullIn = fullInSeconds
 			}
 			lacking -= m.Space()
@@ -114,24 +114,28 @@ func duration(seconds float64) time.Duration {
 // fillingDisks returns the disks that lose replicas, and would otherwise fill within the given time. They are sorted by
 // the time until they are full.
 func fillingDisks(c *clusterModel, moves []*move, within time.Duration) (filling []*fillingDisk) {
-	seen := map[*state.Disk]bool{}
 	fillingByDisk := map[*state.Disk]*fillingDisk{}
+	hasEnoughSpace := map[*state.Disk]bool{} // This saves repeating the search in FullIn.
 	for _, m := range moves {
 		for _, from := range m.From {
 			id := c.brokers[from].ID
 			p := &m.topic.live.Partitions[m.assignment.Partition]
 			disk := c.forecast().LogDir(id, p.LogDirs.On(id))
-			if disk == nil {
+			if disk == nil || !c.brokers[from].Alive || hasEnoughSpace[disk] {
 				continue
 			}
-			if !seen[disk] {
-				seen[disk] = true
-				if left, fills := disk.FullIn(); fills && left <= within && c.brokers[from].Alive {
-					fillingByDisk[disk] = &fillingDisk{Disk: disk, fullIn: left}
-					filling = append(filling, fillingByDisk[disk])
+			d := fillingByDisk[disk]
+			if d == nil {
+				fullIn, fills := disk.FullIn()
+				if !fills || fullIn > within {
+					hasEnoughSpace[disk] = true
+					continue
 				}
+				d = &fillingDisk{Disk: disk, fullIn: fullIn}
+				fillingByDisk[disk] = d
+				filling = append(filling, d)
 			}
-			if d := fillingByDisk[disk]; d != nil && m.Space() > 0 {
+			if m.Space() > 0 {
 				d.moves = append(d.moves, m)
 			}
 		}

@@ -80,9 +80,11 @@ func remainingTopics(c *clusterModel, topics []*topicModel, b *brokerModel) (rem
 	isMerge := c.scope.ByKeys
 	usesBroker := func(replicas []state.BrokerID) bool { return slices.Contains(replicas, b.ID) }
 	for _, t := range topics {
-		lacksSpace := !b.Alive && len(t.awaitsSpace) > 0 // The lack of space has its own finding.
-		if t.isDeleted() || lacksSpace || !slices.ContainsFunc(t.after, usesBroker) {
+		if t.isDeleted() || !slices.ContainsFunc(t.after, usesBroker) {
 			continue
+		}
+		if !b.Alive && len(t.awaitsSpace) > 0 {
+			continue // The lack of space has its own finding.
 		}
 		remaining.All = append(remaining.All, t.name)
 		switch {

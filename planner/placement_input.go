@@ -110,16 +110,9 @@ func newTopicInput(c *clusterModel, t *topicModel, balance *placement.Balance) *
 	}
 	eligible := eligibleOnceBack(c, t)
 	in.rules = placement.Topic{
-		Passive:  !t.startsMoves(),
-		Eligible: eligible,
-		Unusable: c.brokersWhere(func(b *brokerModel) bool {
-			isAllowed := !b.Unregistered && c.allows(t.want, b)
-			if !isAllowed || c.whyIneligible(t.want, b) == usable {
-				return false
-			}
-			isEligibleAfterRestart := slices.Contains(eligible, b.index)
-			return !isEligibleAfterRestart
-		}),
+		Passive:         !t.startsMoves(),
+		Eligible:        eligible,
+		Unusable:        unusableBrokers(c, t.want, eligible),
 		EvenReplicas:    in.want.Replicas.Balance == config.BalanceTopic,
 		EvenLeaders:     in.want.Leaders.Balance == config.BalanceTopic,
 		BalancesLeaders: balancesLeaders(c.declared, t),
@@ -151,6 +144,17 @@ func newTopicInput(c *clusterModel, t *topicModel, balance *placement.Balance) *
 		in.rules.LeaderRequired = leaders.Required && (t.startsMoves() || t.grows())
 	}
 	return in
+}
+
+// unusableBrokers returns the registered brokers that a topic's rules allow, but that cannot take its replicas.
+func unusableBrokers(c *clusterModel, want *config.Topic, eligibleAfterRestart []int16) []int16 {
+	return c.brokersWhere(func(b *brokerModel) bool {
+		if b.Unregistered || !c.allows(want, b) {
+			return false
+		}
+		canTakeReplicas := c.whyIneligible(want, b) == usable || slices.Contains(eligibleAfterRestart, b.index)
+		return !canTakeReplicas
+	})
 }
 
 // hasUnknownShares reports whether the brokers' shares of a topic are unknown for now. They are unknown if
@@ -189,9 +193,7 @@ func (in *topicInput) siteHasUnusableRack() bool {
 // partition returns an existing or a new partition with its rules.
 func (in *topicInput) partition(id int) placement.Partition {
 	topo := in.cluster.topology
-	p := placement.Partition{RF: in.newFactor, Leader: -1, Size: unknownSize}
-	p.Movable = in.balance != nil
-	p.Urgent = in.duringRestart // A new partition does not wait for the broker. For an existing one, p is replaced.
+	var p placement.Partition
 	pin, pinned := in.want.Replicas.Pin[int32(id)]
 	if live := in.topic.livePartitions(); id < len(live) {
 		isHeldByPin := pinned && in.pinMustWait(int32(id), pin)
@@ -205,9 +207,14 @@ func (in *topicInput) partition(id int) placement.Partition {
 			p.Frozen = p.Frozen && !in.onlyPromotes(&live[id], pin)
 			pin = withAllowedLeader(topo, &live[id], pin)
 		}
-	} else if pinned {
-		newPartition := &state.Partition{Leader: state.NoLeader}
-		pin = withAllowedLeader(topo, newPartition, pin)
+	} else {
+		p = placement.Partition{RF: in.newFactor, Leader: -1, Size: unknownSize}
+		p.Movable = in.balance != nil
+		p.Urgent = in.duringRestart // A new partition does not wait for a restarting broker.
+		if pinned {
+			newPartition := &state.Partition{Leader: state.NoLeader}
+			pin = withAllowedLeader(topo, newPartition, pin)
+		}
 	}
 	if pinned {
 		p.Pin = topo.indexes(pin)

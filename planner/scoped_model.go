@@ -18,12 +18,7 @@ func newScopedModel(d *config.Desired, s *state.Snapshot, scope plans.Scope) (*c
 	c.scope = scope
 	c.declared = d
 	for _, block := range d.Brokers {
-		b, within := c.broker(block.ID), c.config.DeclaredBroker(block.ID)
-		emptiesOutsideScope := (block.Drain || block.Dead) && !within.Drain && !within.Dead
-		b.noNewReplicas = b.noNewReplicas || emptiesOutsideScope
-		b.demotedOutsideScope = block.NoLeaders && !within.NoLeaders
-		isOutsideScope := func(dir config.LogDir) bool { return !slices.Contains(within.LogDirs, dir) }
-		b.closeLogDirs(lists.Filter(block.LogDirs, isOutsideScope)) // newClusterModel has closed the others.
+		restrictBrokerOutsideScope(c, block)
 	}
 	topics := selectTopics(c.config, s)
 	for _, t := range topics {
@@ -39,6 +34,21 @@ func newScopedModel(d *config.Desired, s *state.Snapshot, scope plans.Scope) (*c
 		_, t.hasObservers = parseConstraint(t)
 	}
 	return c, topics
+}
+
+// restrictBrokerOutsideScope keeps the plan from working against the parts of a broker block that are outside of
+// the scope.
+func restrictBrokerOutsideScope(c *clusterModel, declared config.Broker) {
+	b := c.broker(declared.ID)
+	inScope := c.config.DeclaredBroker(declared.ID)
+	mustBeEmptied := declared.Drain || declared.Dead
+	isEmptiedByPlan := inScope.Drain || inScope.Dead
+	if mustBeEmptied && !isEmptiedByPlan {
+		b.noNewReplicas = true
+	}
+	b.demotedOutsideScope = declared.NoLeaders && !inScope.NoLeaders
+	isOutsideScope := func(dir config.LogDir) bool { return !slices.Contains(inScope.LogDirs, dir) }
+	b.closeLogDirs(lists.Filter(declared.LogDirs, isOutsideScope)) // newClusterModel has closed the others.
 }
 
 // withinScope returns a configuration without the drains, leader changes and balance that

@@ -23,7 +23,8 @@ func summarize(p *plans.Plan, topics []*topicModel) (s plans.Summary) {
 			if wasFullyCompared && !t.hasWaiting() {
 				s.TopicsUnchanged++
 			}
-		case t.role != roleAbsent && t.role != roleBroken && !t.isJournal:
+		case t.role == roleAbsent, t.role == roleBroken, t.isJournal: // These are neither unchanged nor unmanaged.
+		default:
 			s.TopicsUnmanaged++
 		}
 	}

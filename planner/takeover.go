@@ -142,11 +142,14 @@ func revertsDrain(c *clusterModel, t *topicModel, p *state.Partition) bool {
 		if !canStay {
 			return false
 		}
+		if !slices.Contains(p.Removing, id) {
+			continue
+		}
 		// drain = false can stay in the files for good. Only a merge or a changing cordon shows that a drain ends now.
 		planChangesCordon := b.cordons != nil
 		endsDrain := c.config.DeclaredBroker(id).Undrain && (isMerge || planChangesCordon)
 		canReturn := endsDrain && c.allows(t.want, b)
-		if slices.Contains(p.Removing, id) && !canReturn {
+		if !canReturn {
 			return false
 		}
 	}

@@ -131,10 +131,10 @@ func unmetOfTopic(c *clusterModel, t *topicModel) (unmet []plans.Unmet) {
 func judgeFactor(c *clusterModel, t *topicModel, p *state.Partition) hindrance {
 	factor := t.want.ReplicationFactor
 	needsFactor := factor != 0 && t.changesFactor(p.ID) && !t.isPinned(p.ID)
-	if !needsFactor || len(t.after[p.ID]) == factor {
-		return hindrance{}
+	if needsFactor && len(t.after[p.ID]) != factor {
+		return whyUnchanged(c, t, p)
 	}
-	return whyUnchanged(c, t, p)
+	return hindrance{}
 }
 
 func judgeReplicas(c *clusterModel, t *topicModel, p *state.Partition) hindrance {
@@ -179,11 +179,20 @@ func isMisplaced(c *clusterModel, t *topicModel, p *state.Partition) bool {
 }
 
 func judgeLeader(c *clusterModel, t *topicModel, p *state.Partition) hindrance {
-	isMerge := c.scope.ByKeys
 	// A merged change stays pending until all replicas could lead, even if the leader is as declared for now.
-	mayBeUnmet := isMerge || declaredLeader(c.topology, t, int(p.ID)) != t.after[p.ID][0]
-	if !mayBeUnmet || t.isPinned(p.ID) { // judgeReplicas judges the leader of a pin.
-		return judgeSuccessors(c, t, p)
+	isMerge := c.scope.ByKeys
+	if isMerge || declaredLeader(c.topology, t, int(p.ID)) != t.after[p.ID][0] {
+		if h := whyLeaderWaits(c, t, p); h.exists() {
+			return h
+		}
+	}
+	return judgeSuccessors(c, t, p)
+}
+
+// whyLeaderWaits returns what keeps the plan from choosing a partition's leader among all its replicas, if anything.
+func whyLeaderWaits(c *clusterModel, t *topicModel, p *state.Partition) hindrance {
+	if t.isPinned(p.ID) {
+		return hindrance{} // judgeReplicas judges the leader of a pin.
 	}
 	rules := &t.rules.Partitions[p.ID]
 	hasBrokerDown := len(c.alive(t.after[p.ID])) < len(t.after[p.ID])
@@ -195,7 +204,7 @@ func judgeLeader(c *clusterModel, t *topicModel, p *state.Partition) hindrance {
 	case len(rules.OutOfISR) > 0:
 		return hindrance{plans.Temporary, outOfSync.why}
 	}
-	return judgeSuccessors(c, t, p)
+	return hindrance{}
 }
 
 // judgeSuccessors keeps a merged change pending while the followers of a list cannot be reordered yet.

@@ -82,7 +82,10 @@ func (t *traffic) worstGroup(nameOf func(*Broker) string) (worst *Peak, failed s
 	members := map[string][]BrokerID{}
 	for _, b := range t.brokers {
 		name := nameOf(b)
-		if name != "" && members[name] == nil {
+		if name == "" {
+			continue
+		}
+		if members[name] == nil {
 			names = append(names, name)
 		}
 		members[name] = append(members[name], b.ID)

@@ -157,14 +157,19 @@ func growthOf(p *Partition, old, next Retention) growth {
 	}
 	// The trend is down. But a low rate can come from a quiet hour. So a partition is expected to shrink only as far
 	// as its retention forces it.
+	forcedChange := sizeKept(size, old, next) - size
+	smallerLoss := max(g.trend.bytes, forcedChange) // Both are negative, or 0.
+	return growth{trend: ramp{bytes: smallerLoss}}
+}
+
+// sizeKept estimates how many of a log's bytes remain once the next retention replaces the old one.
+func sizeKept(size float64, old, next Retention) float64 {
 	kept := min(size, next.peak())
 	hadTimeLimit := !math.IsInf(old.Local.Seconds, 1)
 	if hadTimeLimit && next.Local.Seconds < old.Local.Seconds {
 		kept = min(kept, size*next.Local.Seconds/old.Local.Seconds)
 	}
-	forcedChange := kept - size
-	smallerLoss := max(g.trend.bytes, forcedChange) // Both are negative, or 0.
-	return growth{trend: ramp{bytes: smallerLoss}}
+	return kept
 }
 
 // guessedGrowth forecasts a partition without a steady write rate. It assumes that the partition has reached the size
@@ -256,9 +261,9 @@ func growthOfAdded(sibling *Partition, old, next Retention) growth {
 func growthOfNewTopic(t *Topic, r Retention) growth {
 	isOwnLimit := t.Config[RetentionBytes].Source == SourceTopic || t.Config[LocalRetentionBytes].Source == SourceTopic
 	hasSizeLimit := !math.IsInf(r.peak(), 1)
-	expiresByAge := !math.IsInf(r.Local.Seconds, 1)
-	if !hasSizeLimit || (!isOwnLimit && expiresByAge) {
-		return growth{}
+	isOnlyLimit := math.IsInf(r.Local.Seconds, 1)
+	if hasSizeLimit && (isOwnLimit || isOnlyLimit) {
+		return growth{trend: ramp{bytes: r.peak()}, basis: SizesOnly}
 	}
-	return growth{trend: ramp{bytes: r.peak()}, basis: SizesOnly}
+	return growth{}
 }

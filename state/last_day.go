@@ -242,28 +242,33 @@ func (l dayLog) writes() writes {
 // partialWrites estimates the writes of a log that covers only part of the day. Normally these are
 // the records that the log still has, over the time since the first of them.
 func (l dayLog) partialWrites() writes {
+	if l.needsSample() && !l.sample.isTaken() {
+		return writes{}
+	}
 	w := writes{
 		records:     l.Latest - l.first.Offset,
 		recordSize:  l.meanRecordSize(),
 		period:      min(l.age, Day),
 		approximate: true,
 	}
-	sampleHasWrites := l.sample.records() > 0
 	if l.hasRemovedRecords() {
 		w.recordSize = l.growth.recordSize(l.LogReading)
 	}
-	isPurgedAndIdle := !l.topic.Compacted() && l.isPurged() && !sampleHasWrites
-	hasRecentRecord := !l.recent.At.IsZero()
-	burstHasEnded := !hasRecentRecord && !sampleHasWrites
-	switch {
-	case l.needsSample() && !l.sample.isTaken():
-		return writes{}
-	case burstHasEnded:
-		w.period = Day // The burst must not count as if it went on all day.
-	case l.age < minSteadyPeriod && sampleHasWrites:
-		return l.sampledWrites()
-	case l.age < minSteadyPeriod, l.age < time.Hour && isPurgedAndIdle:
-		w.period = Day // The log covers too little time to show a steady rate.
+	if sampleHasWrites := l.sample.records() > 0; sampleHasWrites {
+		if l.age < minSteadyPeriod {
+			return l.sampledWrites()
+		}
+		return w
+	}
+
+	// No sample shows that writing continues. A burst must not count as if it went on all day.
+	steadyPeriod := minSteadyPeriod
+	if !l.topic.Compacted() && l.isPurged() {
+		steadyPeriod = time.Hour
+	}
+	burstHasEnded := l.recent.At.IsZero()
+	if burstHasEnded || l.age < steadyPeriod {
+		w.period = Day
 	}
 	return w
 }

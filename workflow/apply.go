@@ -47,14 +47,17 @@ func Apply(ctx context.Context, o Options, request ApplyRequest) (Applied, error
 	if err != nil {
 		a.Result.Exit = apply.ExitRefused
 	}
-	a.Plan, a.Exit = r.Plan, a.Result.Exit
+	a.Plan = r.Plan
 	isUnfinishedMerge := request.Changed && err == nil && !a.Result.Finished
-	if a.Unapplied != nil || a.Unrecorded != nil {
+	switch {
+	case a.Unapplied != nil, a.Unrecorded != nil:
 		a.Exit = apply.ExitStopped
-	} else if isUnfinishedMerge {
+	case isUnfinishedMerge:
 		// Unapplied is nil, so earlier jobs have already reported every change that is left. Those changes must not
 		// fail this job too.
 		a.Exit = apply.ExitDone
+	default:
+		a.Exit = a.Result.Exit
 	}
 	return a, err
 }

@@ -58,11 +58,11 @@ func (ws *workspace) checkLive(ctx context.Context, o check.Options, wait time.D
 		r, err := c.next(ctx, isLast)
 		passed := err == nil && r.OK
 		failure, isTemporary := failureOfCheck(r, err)
-		needsSecondPass := passed && !previousPassed
-		needsAnotherCheck := needsSecondPass || isTemporary
+		passedTwice := passed && previousPassed
+		failedPermanently := !passed && !isTemporary
 		// A quick check never decides the result, so a full one follows it even after the deadline.
-		mayCheckAgain := c.wasQuick || time.Now().Before(deadline)
-		if !needsAnotherCheck || !mayCheckAgain {
+		timedOut := !c.wasQuick && time.Until(deadline) <= 0
+		if passedTwice || failedPermanently || timedOut {
 			if err == nil {
 				c.prepareRemedies(ctx, r)
 			}

@@ -63,6 +63,9 @@ func (c *Cluster) StatusSource() status.Source {
 // cannot be read or written.
 func (c *Cluster) MarkCancelledChanges(ctx context.Context) (cancelled []plans.Key, err error) {
 	recorded, err := c.Journal.Read(ctx)
+	if err != nil {
+		return nil, err
+	}
 	cursors := recorded.Cursors()
 	for _, name := range slices.Sorted(maps.Keys(cursors)) {
 		cursor, keys := merge.Cancelled(cursors[name])
@@ -74,5 +77,5 @@ func (c *Cluster) MarkCancelledChanges(ctx context.Context) (cancelled []plans.K
 		}
 		cancelled = append(cancelled, keys...)
 	}
-	return cancelled, err
+	return cancelled, nil
 }

@@ -176,15 +176,13 @@ func (ws *workspace) loadForImport(update bool) (isNew bool, err error) {
 		return false, diag.Fail("Unknown cluster "+strconv.Quote(name), "%sTo add this cluster, pass its address: %s",
 			phrase.DidYouMeanAs("%q", name, labels), ws.Suggest("import", "-bootstrap", "HOST:PORT"))
 	case len(labels) == 0 && hasFiles: // The files have no cluster block.
-		err := ws.loadValidWithoutLabel()
-		switch {
-		case err != nil:
+		if err := ws.loadValidWithoutLabel(); err != nil {
 			return false, err
-		case name != "" && declaresSomething(ws.Loaded.Desired):
-			return false, diag.Fail("The configuration does not say which cluster it is for",
-				"No file was changed. Add a block for the cluster that the files describe, and import again: "+
-					`cluster "NAME" { … }`)
-		case declaresSomething(ws.Loaded.Desired) || !flagsGiveSource:
+		}
+		if declaresSomething(ws.Loaded.Desired) {
+			return false, refuseLabelWithoutBlock(name)
+		}
+		if !flagsGiveSource {
 			return false, nil
 		}
 	}
@@ -195,6 +193,17 @@ func (ws *workspace) loadForImport(update bool) (isNew bool, err error) {
 	ws.setLoaded(config.Empty())
 	ws.Loaded.Desired.Cluster.Name, ws.Loaded.Desired.Clusters = name, labels
 	return true, nil
+}
+
+// refuseLabelWithoutBlock returns an error if -cluster gives a label. It is for files that describe a cluster but
+// have no cluster block: the label could mean that cluster or a new one.
+func refuseLabelWithoutBlock(label string) error {
+	if label == "" {
+		return nil
+	}
+	return diag.Fail("The configuration does not say which cluster it is for",
+		"No file was changed. Add a block for the cluster that the files describe, and import again: "+
+			`cluster "NAME" { … }`)
 }
 
 // loadValidWithoutLabel is loadValid for files without a cluster block. It ignores the label from -cluster: no block

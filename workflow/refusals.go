@@ -31,31 +31,25 @@ func (seen observation) refusalsOf(ctx context.Context, p *plans.Plan) (_ map[st
 	if seen.client == nil || seen.options.WhatIf {
 		return nil, nil
 	}
-	trial := trialOf(p)
-	refusals, noAnswer := seen.client.Refusals(ctx, trial)
+	refusals, noAnswer := seen.client.Refusals(ctx, trialOf(p))
 	maps.DeleteFunc(refusals, func(topic string, err error) bool {
 		return errors.Is(err, kerr.InvalidReplicaAssignment) && isRefusalTemporary(seen.snapshot, p.ChangeOf(topic))
 	})
 	// A second trial without replica assignments shows whether the cluster only refuses the choice of brokers.
-	// The result only affects the advice. On a hosted cluster, the first trial had no assignments either.
-	stillRefused := refusals
+	// On a hosted cluster, the first trial had no assignments either.
+	onlyAssignmentRefused := map[string]bool{}
 	if len(refusals) > 0 && !p.Hosted() {
-		for i := range trial.Topics {
-			trial.Topics[i].Assignments = nil
-		}
-		for i := range trial.Partitions {
-			trial.Partitions[i].Assignments = nil
-		}
-		second, err := seen.client.Refusals(ctx, trial)
+		stillRefused, err := seen.client.Refusals(ctx, trialWithoutAssignments(p))
 		if err == nil {
-			stillRefused = second
+			for topic := range refusals {
+				onlyAssignmentRefused[topic] = stillRefused[topic] == nil
+			}
 		}
 		noAnswer = cmp.Or(noAnswer, err)
 	}
 	reasons := map[string]error{}
 	for topic, err := range refusals {
-		onlyAssignmentRefused := stillRefused[topic] == nil
-		advice, remedies := refusalAdvice(p.ChangeOf(topic), onlyAssignmentRefused)
+		advice, remedies := refusalAdvice(p.ChangeOf(topic), onlyAssignmentRefused[topic])
 		if errors.Is(err, kerr.TopicAlreadyExists) {
 			advice, remedies = existsUnseen, nil
 		}
@@ -115,6 +109,18 @@ func trialOf(p *plans.Plan) (trial kafka.Trial) {
 		if change.Action == plans.Update && len(change.Config) > 0 {
 			trial.Configs = append(trial.Configs, alterationOf(change))
 		}
+	}
+	return trial
+}
+
+// trialWithoutAssignments is like trialOf, but leaves the choice of brokers to the cluster.
+func trialWithoutAssignments(p *plans.Plan) kafka.Trial {
+	trial := trialOf(p)
+	for i := range trial.Topics {
+		trial.Topics[i].Assignments = nil
+	}
+	for i := range trial.Partitions {
+		trial.Partitions[i].Assignments = nil
 	}
 	return trial
 }

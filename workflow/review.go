@@ -10,6 +10,7 @@ import (
 
 	"ballast/config"
 	"ballast/config/diag"
+	"ballast/internal/lists"
 	"ballast/planner"
 	"ballast/planner/plans"
 	"ballast/state"
@@ -245,8 +246,7 @@ func (r *review) changesNothing(p *plans.Plan) bool {
 	if base == nil || !base.DeclaresSameAs(r.request.Head.Desired) {
 		return false
 	}
-	isOtherThanCluster := func(b config.BlockChange) bool { return !strings.HasPrefix(b.Block, "cluster ") }
-	return !slices.ContainsFunc(p.Review.Blocks, isOtherThanCluster)
+	return lists.All(p.Review.Blocks, func(b config.BlockChange) bool { return strings.HasPrefix(b.Block, "cluster ") })
 }
 
 // planWithoutCluster returns a plan that only lists the changed settings.
@@ -300,30 +300,38 @@ func (r *review) connectForReview(ctx context.Context) error {
 // readBase reads the configuration as it was before the pull request. If parts of it are missing or have
 // errors, they are read from the last applied commits instead.
 func (r *review) readBase(ctx context.Context, lastApplied []state.AppliedCommit) error {
+	target, err := r.locateTarget(ctx, lastApplied)
+	if err != nil && !errors.Is(err, merge.ErrUnusableCommit) {
+		return err
+	}
+	var usableTarget *merge.Version // Without one, ReadBase takes the last applied commit.
+	if err == nil {
+		r.request.Target = target
+		if canBeBase(target, lastApplied) {
+			usableTarget = target
+		}
+	}
+	r.request.LastApplied, r.request.Read = lastApplied, readerOf(ctx, r.history)
+	r.request.Base, err = merge.ReadBase(usableTarget, lastApplied, r.request.Read)
+	return err
+}
+
+// locateTarget returns the configuration of the base branch, even if the pull request has moved it to another
+// directory.
+func (r *review) locateTarget(ctx context.Context, lastApplied []state.AppliedCommit) (*merge.Version, error) {
 	var lastDir string
 	if len(lastApplied) > 0 {
 		lastDir = lastApplied[0].Dir
 	}
-	// first is the version that ReadBase tries before the last applied commits. It becomes nil if it is unusable.
-	first := r.request.Target
-	dir, err := r.history.Find(ctx, first.Commit, lastDir)
-	if err == nil && dir != first.Dir {
-		first, err = r.history.Read(ctx, first.Commit, dir, config.Part{})
+	target := r.request.Target
+	dir, err := r.history.Find(ctx, target.Commit, lastDir)
+	if err != nil {
+		return nil, err
 	}
-	switch {
-	case errors.Is(err, merge.ErrUnusableCommit):
-		first = nil
-	case err != nil:
-		return err
-	default:
-		r.request.Target = first
-		if !canBeBase(first, lastApplied) {
-			first = nil // ReadBase takes the last applied commit instead.
-		}
+	if dir == target.Dir {
+		return target, nil
 	}
-	r.request.LastApplied, r.request.Read = lastApplied, readerOf(ctx, r.history)
-	r.request.Base, err = merge.ReadBase(first, lastApplied, r.request.Read)
-	return err
+	return r.history.Read(ctx, target.Commit, dir, config.Part{})
 }
 
 // canBeBase reports whether a review can compare the head with a version. An empty version is usable only if the

@@ -49,7 +49,7 @@ func (m *mergeRun) continueInOtherHistory(ctx context.Context, c journal.Cursor,
 			"continue from the commit that has the same files:\n  " + m.suggestSince(sameFiles))
 	case isOtherRepository:
 		return c, m.labelIsTaken(fmt.Sprintf("another repository, whose first commit is %.12s", c.FirstCommit))
-	case !isSameRepoAndDir && !h.IsOlderThan(ctx, c.Commit): // An older head may predate a move of the directory.
+	case c.Dir != h.Dir && !h.IsOlderThan(ctx, c.Commit): // An older head may predate a move of the directory.
 		return c, m.labelIsTaken("the directory " + phrase.Quote(c.Dir))
 	case lastShared != "":
 		return c, stop("After a force push, continue from the last applied commit that is left. " +
@@ -78,17 +78,19 @@ func (m *mergeRun) moveCursor(ctx context.Context, c journal.Cursor) (_ journal.
 		return c, false, err
 	}
 	byTree, err := m.history.CommitsByTree(ctx, since)
-	move := func(commit, dir *string, tree string) {
-		if same := byTree[tree]; same != "" {
-			*commit, *dir = same, m.history.Dir
-		}
+	if err != nil {
+		return c, false, err
 	}
 	c.Open, c.Behind = slices.Clone(c.Open), slices.Clone(c.Behind)
 	for i, k := range c.Open {
-		move(&c.Open[i].Since, &c.Open[i].SinceDir, k.SinceTree)
+		if same := byTree[k.SinceTree]; same != "" {
+			c.Open[i].Since, c.Open[i].SinceDir = same, m.history.Dir
+		}
 	}
 	for i, applied := range c.Behind {
-		move(&c.Behind[i].Commit, &c.Behind[i].Dir, c.Trees[applied.Commit])
+		if same := byTree[c.Trees[applied.Commit]]; same != "" {
+			c.Behind[i].Commit, c.Behind[i].Dir = same, m.history.Dir
+		}
 	}
 	hasSameFiles = byTree[c.Trees[c.Commit]] == since
 	if hasSameFiles {
@@ -96,5 +98,5 @@ func (m *mergeRun) moveCursor(ctx context.Context, c journal.Cursor) (_ journal.
 		c.Dir = m.history.Dir
 		c.FirstCommit = "" // lockCursor fills in the first commit of this repository.
 	}
-	return c, hasSameFiles, err
+	return c, hasSameFiles, nil
 }

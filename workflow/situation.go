@@ -122,8 +122,12 @@ func (ws *workspace) unfinishedPlanDrains(brokers []string) bool {
 	if p == nil {
 		return false
 	}
-	isNotDrained := func(broker string) bool { return !slices.Contains(p.Drains(), plans.Address(broker)) }
-	return !slices.ContainsFunc(brokers, isNotDrained)
+	for _, broker := range brokers {
+		if !slices.Contains(p.Drains(), plans.Address(broker)) {
+			return false
+		}
+	}
+	return true
 }
 
 // fitToUnfinishedPlan replaces the advice to continue a plan if the files no longer ask for that plan, or if
@@ -168,20 +172,22 @@ func isWithdrawn(d *config.Desired, p *plans.Plan) bool {
 		if address == plans.BalanceAddress && d.Balance == nil {
 			return true
 		}
-		if id, isBroker := address.Broker(); isBroker {
-			b := d.DeclaredBroker(id)
-			if asksToEmpty := b.Drain || b.Dead; asksToEmpty {
-				continue
-			}
-			// The block does not ask for a drain. So a planned drain is withdrawn, even if the block asks for other work.
-			asksForWork := b.NoLeaders || b.Leads || b.Undrain || len(b.LogDirs) > 0
-			if !asksForWork || slices.Contains(p.Drains(), address) {
-				return true
-			}
+		if id, isBroker := address.Broker(); isBroker && !asksForBrokerWork(d, p, id) {
+			return true
 		}
 	}
 	firstUndeclaredChange := planner.Undeclared(d, p)
 	return firstUndeclaredChange != ""
+}
+
+// asksForBrokerWork reports whether a broker's block still gives a reason for the plan's work on that broker.
+func asksForBrokerWork(d *config.Desired, p *plans.Plan, id state.BrokerID) bool {
+	b := d.DeclaredBroker(id)
+	asksToEmpty := b.Drain || b.Dead
+	if slices.Contains(p.Drains(), plans.BrokerAddress(id)) {
+		return asksToEmpty
+	}
+	return asksToEmpty || b.NoLeaders || b.Leads || b.Undrain || len(b.LogDirs) > 0
 }
 
 // deadBrokersInTheWay returns the dead brokers that block a plan. A move waits if it keeps a replica on one of them.

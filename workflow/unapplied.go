@@ -160,8 +160,8 @@ func (r *applyRun) checkCheckout(ctx context.Context, isAttended bool) error {
 	commit := phrase.Safe(fmt.Sprintf("%.12s", cursor.Commit))
 	d := warning("checkout_behind", "This checkout lacks commit "+commit+", which was applied last",
 		"The plan can undo merged changes, such as a revocation. To update the checkout: git pull")
-	isNotBroker := func(target string) bool { return !plans.Address(target).IsBroker() }
-	onlyBrokers := len(r.Plan.Targets) > 0 && !slices.ContainsFunc(r.Plan.Targets, isNotBroker)
+	isBroker := func(target string) bool { return plans.Address(target).IsBroker() }
+	onlyBrokers := len(r.Plan.Targets) > 0 && lists.All(r.Plan.Targets, isBroker)
 	isShallow := checkout != nil && checkout.IsShallow(ctx)
 	switch {
 	case isShallow:
@@ -171,11 +171,11 @@ func (r *applyRun) checkCheckout(ctx context.Context, isAttended bool) error {
 		d.Summary = "Cannot check whether this checkout has commit " + commit + ", which was applied last"
 		d.Detail = "The plan can undo merged changes, such as a revocation. The cause: " + why.Error()
 	}
-	if !isAttended && !isShallow && !onlyBrokers {
-		return diag.Fail(d.Summary,
-			"Nothing was applied. %s\nTo apply these files anyway, run the command again without -auto-approve.",
-			d.Detail)
+	if isAttended || isShallow || onlyBrokers {
+		r.ws.show(d)
+		return nil
 	}
-	r.ws.show(d)
-	return nil
+	return diag.Fail(d.Summary,
+		"Nothing was applied. %s\nTo apply these files anyway, run the command again without -auto-approve.",
+		d.Detail)
 }

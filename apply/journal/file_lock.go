@@ -59,9 +59,12 @@ func (l namedLock) holder() (holder []byte, held bool, err error) {
 	probe := flock.New(l.Path(), flock.SetFlag(os.O_RDONLY))
 	free, err := probe.TryRLock()
 	if free {
-		err = probe.Unlock()
+		return holder, false, probe.Unlock()
 	}
-	return holder, !free && err == nil, err
+	if err != nil {
+		return holder, false, err
+	}
+	return holder, true, nil
 }
 
 // exitedLocally reports whether a holder ran on this machine and has ended.

@@ -116,21 +116,26 @@ func (h *history) add(r Record) {
 	if h.plan == nil {
 		return
 	}
-	// A begin record that only makes a suspended plan resumable again does not start a run. But an empty history gets
-	// an entry even then, because the methods end and History need one.
-	onlyReinstates := r.Kind == KindBegin && r.Begin.Waiting
-	needsNoEntry := onlyReinstates && len(h.runs) > 0
-	starts := (r.Kind == KindBegin && !needsNoEntry) || r.Kind == KindResume
 	ends := r.Kind == KindStop || r.Kind == KindEnd
 	// A cancel, or an apply that finds nothing left to do, writes only an end record. Such a run gets its own
 	// entry. Its holder tells it apart from the run before.
 	endsWithoutStart := ends && r.Holder != nil && !r.Holder.isSame(h.holder)
-	if starts || endsWithoutStart {
+	if h.startsRun(r) || endsWithoutStart {
 		h.start(r)
 	}
 	if ends {
 		h.end(r)
 	}
+}
+
+// startsRun reports whether a record is a begin or resume record that gets a new entry.
+func (h *history) startsRun(r Record) bool {
+	if r.Kind == KindBegin && r.Begin.Waiting {
+		// This record only makes a suspended plan resumable again. But the methods end and History need at least one
+		// entry.
+		return len(h.runs) == 0
+	}
+	return r.Kind == KindBegin || r.Kind == KindResume
 }
 
 func (h *history) start(r Record) {

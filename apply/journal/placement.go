@@ -34,7 +34,9 @@ func (s *State) addPlacements(r Record) {
 		s.replaced = map[state.TopicPartition]Placement{}
 		for _, move := range r.Write.Moves {
 			tp := move.Key()
-			s.replaced[tp] = s.Placements[tp]
+			if previous, ok := s.Placements[tp]; ok {
+				s.replaced[tp] = previous
+			}
 			s.Placements[tp] = Placement{TopicPartition: tp, Replicas: move.After, At: r.At, Unanswered: true}
 		}
 	case r.Kind == KindAnswer && s.Last.Write != nil:
@@ -54,13 +56,21 @@ func (s *State) answerPlacements(w *Write, r Record) {
 		case w.Op == opReassign && outcome == Accepted:
 			s.place(move, move.After, r.At)
 		case w.Op == opReassign && outcome == Refused:
-			// If the partition had no placement, this stores the zero value, which addPlacements then drops as too old.
-			s.Placements[move.Key()] = s.replaced[move.Key()]
+			s.restorePlacement(move.Key())
 		case w.Op == OpCancel && outcome == Accepted:
 			s.place(move, move.Before, r.At)
 		}
 	}
 	s.replaced = nil
+}
+
+// restorePlacement gives a partition the placement that it had before the last request, if it had one.
+func (s *State) restorePlacement(tp state.TopicPartition) {
+	if previous, ok := s.replaced[tp]; ok {
+		s.Placements[tp] = previous
+	} else {
+		delete(s.Placements, tp)
+	}
 }
 
 func (s *State) place(move plans.Move, replicas []state.BrokerID, at time.Time) {

@@ -70,8 +70,8 @@ func Set(key Key, record *Setting, want string, seen Observed, attempt Attempt) 
 	}
 	next := record.with(want, attempt.Suffix, seen.Own)
 	// Until brokers have confirmed ballast's value, the earlier value counts as lag and not as somebody's change.
-	notShownYet := !attempt.Confirmed && state.SameOverride(seen.Own, record.Prior)
-	changedByOthers := !record.hasWritten(seen.Own) && !notShownYet
+	isLagging := !attempt.Confirmed && state.SameOverride(seen.Own, record.Prior)
+	changedByOthers := !record.hasWritten(seen.Own) && !isLagging
 	if changedByOthers {
 		return setAfterChange(*record, want, seen, attempt)
 	}

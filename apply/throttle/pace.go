@@ -21,7 +21,7 @@ const (
 	ByCeiling   Limit = "ceiling"    // the throttle of the configuration, which some broker has reached
 	BySlowStart Limit = "slow_start" // the rate is still rising
 	ByProducers Limit = "producers"  // the write delay of some brokers
-	ByGate      Limit = "gate"       // all other moves wait for a health check before they start
+	ByGate      Limit = "gate"       // all other moves wait at a gate before they start
 )
 
 // Pace is how fast the copies of a run are at one moment, and why.

@@ -85,6 +85,7 @@ func (r *Rates) floor() float64 { return float64(min(minRate, r.ceiling)) }
 func (r *Rates) Throttles(now time.Time, copies []*Copy) map[temporary.Key]int64 {
 	flows := r.divideRates(now, copies)
 	demands := map[temporary.Key]demand{}
+	inUse := map[temporary.Key]bool{} // the throttles that at least one copy passes
 	for _, c := range copies {
 		for _, s := range c.Sides(r.bothSides) {
 			for _, id := range s.Brokers {
@@ -92,17 +93,17 @@ func (r *Rates) Throttles(now time.Time, copies []*Copy) map[temporary.Key]int64
 				want, known := demands[key]
 				if !known {
 					want = r.demandOf(now, id)
-					// A source that is not the leader sends nothing. The cases below find the throttles in use.
-					want.standby = true
 				}
-				// A receiver fetches each new record once. A leader sends it to all followers, also those in sync.
-				if s.Rate == state.FollowerRate {
+				switch {
+				case s.Rate == state.FollowerRate: // A receiver fetches each new record once.
 					want.live += float64(c.WriteRate)
-					want.standby = false
-				} else if id == c.Leader {
+					inUse[key] = true
+				case id == c.Leader: // A leader sends each new record to all followers, also those in sync.
 					want.live += float64(c.WriteRate) * float64(c.Followers+len(c.Receivers))
-					want.standby = false
+					inUse[key] = true
+				default: // A source that is not the leader sends nothing.
 				}
+				want.standby = !inUse[key]
 				demands[key] = want
 			}
 		}

@@ -135,7 +135,8 @@ const maxRebalances = 20
 func (g *indexedGroup) cooperative() (owners []int, rebalances int) {
 	for rebalances = 1; ; rebalances++ {
 		owners = g.sticky()
-		if again := g.withhold(owners); !again || rebalances == maxRebalances {
+		again := g.withhold(owners)
+		if !again || rebalances == maxRebalances {
 			return owners, rebalances
 		}
 		// In the next rebalance, each member claims exactly what it has just got.

@@ -48,9 +48,13 @@ func (r *Reading) ReadGroups(ctx context.Context, client Cluster, globs []string
 	for i := range groups {
 		g := &groups[i]
 		isDescribed := errs[i] == nil
-		// A group that could not be described may consume any topic.
-		mayConsumeResized := len(resized) > 0 && (!isDescribed || isAffected(g, resized))
-		affected := mayConsumeResized || (isDescribed && hasUnassigned(g, r.Before))
+		var affected bool
+		if isDescribed {
+			consumesResized := len(resized) > 0 && isAffected(g, resized)
+			affected = consumesResized || hasUnassigned(g, r.Before)
+		} else {
+			affected = len(resized) > 0 // The group may consume any topic.
+		}
 		if keepsOnlyAffected && !affected {
 			continue
 		}

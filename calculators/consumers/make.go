@@ -94,10 +94,12 @@ func (r *Reading) describe(out *Group, g state.Group, resized []Topic) {
 func (r *Reading) predict(out *Group, g *state.Group, resized []Topic) {
 	own, whyUnknown := ownAssignor(g)
 	assignors := r.Assignors
-	if assignors == nil && own != "" {
-		assignors = []Assignor{own}
-	} else if assignors == nil {
-		out.Notes = append(out.Notes, whyUnknown)
+	if assignors == nil {
+		if own == "" {
+			out.Notes = append(out.Notes, whyUnknown)
+		} else {
+			assignors = []Assignor{own}
+		}
 	}
 	// The advice is based on the forecast for the group's own assignor, or else on the present assignment.
 	spread := *out.Now

@@ -174,13 +174,15 @@ func (l *brokerLimit) check(in *Input, r *Report) Check {
 // if no broker can be measured.
 func (l *brokerLimit) worst(in *Input, r *Report, brokers []Broker) *Measure {
 	// After a failure, a partition can have fewer replicas. With all brokers alive, it must have all of them.
-	isClusterTooSmall := in.RF > len(in.Brokers)
+	if in.RF > len(in.Brokers) {
+		return nil
+	}
 	rf := min(in.RF, len(brokers))
 	shares, ok := spread(brokers, evenDomains(brokers, rf), r.Partitions, rf)
 	if !in.Spread || !ok { // After a failure, a rack can have too few brokers for an even spread.
 		shares, ok = spread(brokers, oneDomain(brokers, rf), r.Partitions, rf)
 	}
-	if !ok || isClusterTooSmall {
+	if !ok {
 		return nil
 	}
 	var worst *Measure

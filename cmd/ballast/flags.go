@@ -261,8 +261,8 @@ func targets(c *cli.Context) []string {
 	return all
 }
 
-// checkSource refuses flags that mix a snapshot file with a live cluster. The function given looks only at the command
-// line, so BALLAST_BOOTSTRAP in the environment does not conflict with -snapshot.
+// checkSource refuses flags that mix a snapshot file with a live cluster. BALLAST_BOOTSTRAP in the environment
+// does not conflict with -snapshot.
 func checkSource(c *cli.Context) error {
 	switch {
 	case c.String("snapshot") != "" && given(c, "bootstrap"):

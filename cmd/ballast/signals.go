@@ -69,8 +69,8 @@ func runInterruptibly[T any](
 	switch {
 	case errors.As(err, new(*journal.DamagedError)):
 		err = fail("Cannot read the journal", "%v", err)
-	// Nothing was written: after its first write, an interrupted run returns a result instead of an error.
 	case errors.Is(err, context.Canceled):
+		// Nothing was written: after its first write, an interrupted run returns a result instead of an error.
 		err = diag.Interrupted()
 	}
 	events.End()

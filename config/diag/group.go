@@ -105,7 +105,10 @@ func groupKeys(all []Diagnostic) func(Diagnostic) groupKey {
 	for _, alike := range lists.GroupBy(all, looseKey) {
 		key := looseKey(alike[0])
 		areFewErrors := key.severity == SeverityError && countWordings(alike) <= maxDifferentErrors
-		joinsLoosely[key] = len(alike) > 1 && !areFewErrors
+		if len(alike) == 1 || areFewErrors {
+			continue
+		}
+		joinsLoosely[key] = true
 	}
 	return func(d Diagnostic) groupKey {
 		if key := looseKey(d); joinsLoosely[key] {

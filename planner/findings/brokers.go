@@ -108,19 +108,22 @@ func (c *cluster) withLatestRecordsOn(id state.BrokerID, partitions []state.Topi
 func EmptyBrokers(d *config.Desired, s *state.Snapshot) (found []Finding) {
 	loads := s.Loads()
 	for _, b := range s.Brokers {
-		isDownAndEmpty := !b.Alive && loads[b.ID].Replicas == 0
-		if isDownAndEmpty && !d.DeclaredBroker(b.ID).Dead && !d.IgnoredWarnings.Has(BrokerEmpty, "") {
-			detail := "If it is gone for good, unregister it"
-			if s.IsVoter(b.ID) {
-				detail = "It votes in the KRaft quorum. If it is gone for good, " + replaceVote + ". Then unregister it"
-			}
-			found = append(found, Finding{
-				Code:    BrokerEmpty,
-				Address: plans.BrokerAddress(b.ID),
-				Summary: fmt.Sprintf("Broker %d is down, and has no replicas", b.ID),
-				Detail:  detail + fmt.Sprintf(": kafka-cluster unregister --bootstrap-server HOST:PORT --id %d", b.ID),
-			})
+		if b.Alive || loads[b.ID].Replicas > 0 {
+			continue
 		}
+		if d.DeclaredBroker(b.ID).Dead || d.IgnoredWarnings.Has(BrokerEmpty, "") {
+			continue
+		}
+		detail := "If it is gone for good, unregister it"
+		if s.IsVoter(b.ID) {
+			detail = "It votes in the KRaft quorum. If it is gone for good, " + replaceVote + ". Then unregister it"
+		}
+		found = append(found, Finding{
+			Code:    BrokerEmpty,
+			Address: plans.BrokerAddress(b.ID),
+			Summary: fmt.Sprintf("Broker %d is down, and has no replicas", b.ID),
+			Detail:  detail + fmt.Sprintf(": kafka-cluster unregister --bootstrap-server HOST:PORT --id %d", b.ID),
+		})
 	}
 	return found
 }

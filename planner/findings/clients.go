@@ -281,10 +281,10 @@ func refusedTimestamps(t *topicChange) {
 // otherTimestamps warns if consumers get the broker's time instead of the producer's, or the reverse.
 // According to its documentation, Streams builds its windows from these timestamps. This was not tested.
 func otherTimestamps(t *topicChange) {
-	byBroker := t.configs.After.Has(timestampType, brokersSetTime)
 	if !t.updates(timestampType) {
 		return
 	}
+	byBroker := t.configs.After.Has(timestampType, brokersSetTime)
 	if wasByBroker := t.configs.Before.Has(timestampType, brokersSetTime); wasByBroker == byBroker {
 		return
 	}

@@ -41,14 +41,13 @@ func fillingDisks(c *cluster) []Finding {
 		who = phrase.Count(brokers, "broker")
 	}
 	bytes := wholeBytes(lacking)
-	f.figure = figure{value: bytes, words: phrase.Bytes(bytes), none: "nothing"}
+	f.figure = figure{value: bytes, words: phrase.Bytes(bytes), none: "nothing", timeLeft: left}
 	when := ""
 	hasUnknownSpeed := func(t state.TopicGrowth) bool { return t.SpeedUnknown }
 	isAlreadyFull := left <= 0
 	if !isAlreadyFull && !slices.ContainsFunc(first.Growing(left), hasUnknownSpeed) {
 		when = sentenceIf(brokers > 1, ", the first") + " in " + phrase.Roughly(left)
 	}
-	f.figure.timeLeft = left
 	for _, d := range filling {
 		if d.UsedAt(FullSoon) >= d.Capacity {
 			f.fullSoon = append(f.fullSoon, d.Broker)
@@ -120,26 +119,8 @@ func firstFull(filling []*state.Disk) (first *state.Disk, left time.Duration) {
 
 // describeFilling returns a finding without a summary, which says why a disk fills up in the time that is left.
 func describeFilling(c *cluster, d *state.Disk, left time.Duration) Finding {
-	name := fmt.Sprintf("Broker %d", d.Broker)
-	if d.Path != "" {
-		name = fmt.Sprintf("Log dir %q of broker %d", d.Path, d.Broker)
-	}
-	// The cause is the topic that grows most. A topic that the plan changes comes before all others.
-	topics := d.Growing(state.ForecastPeriod)
-	cause := topics[0]
-	if i := slices.IndexFunc(topics, func(t state.TopicGrowth) bool { return t.Changed }); i >= 0 {
-		cause = topics[i]
-	}
-	why := fmt.Sprintf("%s has a capacity of %s, and needs %s within a year. Topic %q adds %s of the growth.",
-		name, phrase.Bytes(d.Capacity), phrase.Bytes(d.Capacity+d.Lacking()), cause.Topic, phrase.Bytes(cause.Bytes))
 	growingUntilFull := d.Growing(max(left, time.Second)) // For a full disk, left is 0 and would show no growth.
-	// If the disk fills within a day, what grows until then matters more than what grows within a year.
-	fillsWithinDay := left < state.Day && len(growingUntilFull) > 0
-	if fillsWithinDay && !cause.Changed {
-		cause = growingUntilFull[0]
-		why = fmt.Sprintf("%s has %s of %s free%s. %s", name, phrase.Bytes(d.Capacity-d.Planned), phrase.Bytes(d.Capacity),
-			sentenceIf(d.Planned != d.Used, " once its moves are counted, but not its growth"), FastestGrowing(d, left))
-	}
+	cause, why := causeOfFilling(d, left, growingUntilFull)
 	isNew := c.live.Topic(cause.Topic) == nil
 	f := Finding{Code: "disk_will_fill", isImminent: left < 30*state.Day}
 	f.Detail = joinSentences(why, basisOf(growingUntilFull, c.live.TrafficPeriod), spaceAdvice(c, cause.Topic),
@@ -152,6 +133,33 @@ func describeFilling(c *cluster, d *state.Disk, left time.Duration) Finding {
 		f.Source = c.source(cause.Topic, "config."+state.RetentionBytes)
 	}
 	return f
+}
+
+// causeOfFilling returns the topic that is most responsible for filling a disk, and an explanation. That is a growing
+// topic that the plan changes, or else the topic that grows most.
+func causeOfFilling(
+	d *state.Disk, left time.Duration, growingUntilFull []state.TopicGrowth,
+) (cause state.TopicGrowth, why string) {
+	name := fmt.Sprintf("Broker %d", d.Broker)
+	if d.Path != "" {
+		name = fmt.Sprintf("Log dir %q of broker %d", d.Path, d.Broker)
+	}
+	growingInYear := d.Growing(state.ForecastPeriod)
+	firstChanged := slices.IndexFunc(growingInYear, func(t state.TopicGrowth) bool { return t.Changed })
+	switch {
+	case firstChanged >= 0:
+		cause = growingInYear[firstChanged]
+	case left < state.Day && len(growingUntilFull) > 0:
+		// If the disk fills within a day, what grows until then matters more than what grows within a year.
+		why = fmt.Sprintf("%s has %s of %s free%s. %s", name, phrase.Bytes(d.Capacity-d.Planned), phrase.Bytes(d.Capacity),
+			sentenceIf(d.Planned != d.Used, " once its moves are counted, but not its growth"), FastestGrowing(d, left))
+		return growingUntilFull[0], why
+	default:
+		cause = growingInYear[0]
+	}
+	why = fmt.Sprintf("%s has a capacity of %s, and needs %s within a year. Topic %q adds %s of the growth.",
+		name, phrase.Bytes(d.Capacity), phrase.Bytes(d.Capacity+d.Lacking()), cause.Topic, phrase.Bytes(cause.Bytes))
+	return cause, why
 }
 
 // FastestGrowing returns a sentence that names the topics that add most to a disk in the given time.

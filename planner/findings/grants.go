@@ -107,12 +107,14 @@ func (c *cluster) uselessGrant(acl state.ACL, denials []state.ACL) (found []Find
 func readersWithoutGroup(c *cluster) (found []Finding) {
 	hasGroup := map[string]bool{}
 	reads := map[string]state.ACL{}
-	for _, acl := range slices.Backward(c.snapshot.ACLs()) { // Going backward leaves each principal's first ACL in reads.
+	for _, acl := range c.snapshot.ACLs() {
 		switch {
 		case acl.Kind == state.OnGroup && acl.Allows(state.OpRead, acl.Resource):
 			hasGroup[acl.Principal] = true
 		case acl.Kind == state.OnTopic && acl.Operation == state.OpRead && !acl.Deny:
-			reads[acl.Principal] = acl
+			if _, seen := reads[acl.Principal]; !seen {
+				reads[acl.Principal] = acl
+			}
 		}
 	}
 	for i := range c.config.Principals {
@@ -174,13 +176,17 @@ func (c *cluster) lacksTopicOf(acl state.ACL) bool {
 	if mayBeDeclared || needsNoBlock {
 		return false
 	}
-	mayBeHidden := c.snapshot.IsUnread(state.PartTopic, state.PartTopicList, state.PartReplicas)
+	if d.Mentions(acl.Name) {
+		return true // The topic is declared absent: every other kind of mention is ruled out above.
+	}
+	if c.snapshot.IsUnread(state.PartTopic, state.PartTopicList, state.PartReplicas) {
+		return false // The topic may exist, although the snapshot lacks it.
+	}
 	createsTopic := func(a state.ACL) bool { return a.Allows(state.OpCreate, acl.Resource) }
 	canCreate := slices.ContainsFunc(d.Principals, func(p config.Principal) bool {
 		return p.Name == acl.Principal && slices.ContainsFunc(p.ACLs, createsTopic)
 	})
-	isDeclaredAbsent := d.Mentions(acl.Name) // Every other kind of mention is ruled out above.
-	return isDeclaredAbsent || (!mayBeHidden && !canCreate)
+	return !canCreate
 }
 
 // undeclaredPrincipals returns the principals that have live ACLs but no block. The keys are their names in lower

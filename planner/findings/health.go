@@ -79,21 +79,23 @@ func unhealthyPartitions(c *cluster) (found []Finding) {
 	for r, rule := range healthRules {
 		// On a hosted cluster, the service chooses the leaders.
 		isUpToTheHost := rule.code == NotPreferred && c.config.Cluster.Hosted
-		if n := len(affected[r]); n > 0 && !isUpToTheHost {
-			advice := rule.advice
-			var remedies []diag.Remedy
-			if rule.code == NotPreferred {
-				advice, remedies = electionAdvice(c.config, c.snapshot, affected[r])
-			}
-			found = append(found, Finding{
-				Code:       rule.code,
-				Summary:    phrase.Count(n, "partition") + " " + english.PluralWord(n, rule.one, rule.many),
-				Detail:     phrase.List("%s", affected[r]) + advice,
-				Remedies:   remedies,
-				Partitions: affected[r],
-				figure:     countFigure(n),
-			})
+		n := len(affected[r])
+		if n == 0 || isUpToTheHost {
+			continue
 		}
+		advice := rule.advice
+		var remedies []diag.Remedy
+		if rule.code == NotPreferred {
+			advice, remedies = electionAdvice(c.config, c.snapshot, affected[r])
+		}
+		found = append(found, Finding{
+			Code:       rule.code,
+			Summary:    phrase.Count(n, "partition") + " " + english.PluralWord(n, rule.one, rule.many),
+			Detail:     phrase.List("%s", affected[r]) + advice,
+			Remedies:   remedies,
+			Partitions: affected[r],
+			figure:     countFigure(n),
+		})
 	}
 	return found
 }

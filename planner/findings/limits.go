@@ -108,10 +108,11 @@ func cappedRetention(t *topicChange) {
 		return
 	}
 	oldLimit, newLimit, ok := retentionLimits(t.cluster, t.before, t.after)
+	if !ok || newLimit.Seconds <= oldLimit.Seconds {
+		return
+	}
 	// If an edit makes retention.ms unlimited and also changes retention.bytes, the size limit is intended.
-	isIntended := math.IsInf(newLimit.Seconds, 1) && newLimit.Bytes != oldLimit.Bytes
-	rises := ok && newLimit.Seconds > oldLimit.Seconds
-	if !rises || isIntended {
+	if math.IsInf(newLimit.Seconds, 1) && newLimit.Bytes != oldLimit.Bytes {
 		return
 	}
 	// Without a write rate, only the size of a partition shows that retention.bytes decides.

@@ -229,32 +229,39 @@ func fixedLogDirs(p *placedPlan) []Finding {
 // Two log dirs on one file system each report all of its space, as seen on Kafka 4.3.
 func sharedFileSystems(p *placedPlan) (found []Finding) {
 	for i, row := range p.plan.Brokers {
-		growth := p.Brokers[i].LogDirs.PeakGrowth // It has one entry per log dir, in the order of dirs.
-		for first := range growth {
-			// Treat this log dir and all later ones with the same figures as one file system.
-			dirs := p.live.Broker(row.ID).LogDirs
-			var paths []string
-			var arriving int64
-			for j := first; j < len(dirs); j++ {
-				d := dirs[j]
-				hasSameFigures := d.Usable == dirs[first].Usable && d.Total == dirs[first].Total
-				if d.Usable.Known && hasSameFigures {
-					paths = append(paths, d.Path)
-					arriving += growth[j]
-				}
-			}
-			free := dirs[first].Usable.Bytes
-			if len(paths) > 1 && arriving > free {
-				summary := fmt.Sprintf("Log dirs of broker %d may share a file system", row.ID)
-				detail := fmt.Sprintf("%s each report %s free, and together they get %s. "+
-					"That fits only if they are separate disks. Check this before you apply.",
-					phrase.List("%q", paths), phrase.Bytes(free), phrase.Bytes(arriving))
-				found = append(found, aboutPlan("log_dirs_may_share", summary, detail))
-				break
-			}
+		if growth := p.Brokers[i].LogDirs.PeakGrowth; len(growth) > 0 {
+			found = append(found, sharedFileSystemOf(p.live.Broker(row.ID), growth)...)
 		}
 	}
 	return found
+}
+
+// sharedFileSystemOf returns a finding for the first group of a broker's log dirs that would overflow if it were one
+// file system. The argument growth has the peak growth of each log dir, in bytes.
+func sharedFileSystemOf(b *state.Broker, growth []int64) []Finding {
+	for i := range growth {
+		paths, arriving := logDirsLikeFirst(b.LogDirs[i:], growth[i:])
+		free := b.LogDirs[i].Usable.Bytes
+		if len(paths) > 1 && arriving > free {
+			summary := fmt.Sprintf("Log dirs of broker %d may share a file system", b.ID)
+			detail := fmt.Sprintf("%s each report %s free, and together they get %s. "+
+				"That fits only if they are separate disks. Check this before you apply.",
+				phrase.List("%q", paths), phrase.Bytes(free), phrase.Bytes(arriving))
+			return []Finding{aboutPlan("log_dirs_may_share", summary, detail)}
+		}
+	}
+	return nil
+}
+
+// logDirsLikeFirst returns the log dirs that report the same free and total space as dirs[0], and their total growth.
+func logDirsLikeFirst(dirs []state.LogDir, growth []int64) (paths []string, arriving int64) {
+	for i, d := range dirs {
+		if d.Usable.Known && d.Usable == dirs[0].Usable && d.Total == dirs[0].Total {
+			paths = append(paths, d.Path)
+			arriving += growth[i]
+		}
+	}
+	return paths, arriving
 }
 
 // filledLogDirs names the log dirs that are nearly full after the plan's copies.

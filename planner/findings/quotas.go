@@ -200,6 +200,21 @@ func commonName(principal string) string {
 	return kind + ":" + name
 }
 
+// correctlySpeltPrincipals returns the principals that are taken to be spelt correctly: those with ACLs, and those
+// whose principal block has the usual spelling.
+func correctlySpeltPrincipals(c *cluster) map[string]bool {
+	principals := map[string]bool{}
+	for _, acl := range c.snapshot.ACLs() {
+		principals[acl.Principal] = true
+	}
+	for i := range c.config.Principals {
+		if name := c.config.Principals[i].Name; usualSpelling(name, nil) == name {
+			principals[name] = true
+		}
+	}
+	return principals
+}
+
 // misspeltQuotas names the declared quotas whose principal is not spelt the way Kafka names its clients.
 func misspeltQuotas(c *cluster) (found []Finding) {
 	limitsPrincipal := func(b config.ValueBlock) bool { return b.Principal() != "" && len(b.Values) > 0 }
@@ -207,27 +222,21 @@ func misspeltQuotas(c *cluster) (found []Finding) {
 	if len(quotas) == 0 {
 		return nil
 	}
-	// A principal that has ACLs is taken to be spelt correctly. A principal block counts only if its spelling is usual.
-	hasACLs := map[string]bool{}
-	for _, acl := range c.snapshot.ACLs() {
-		hasACLs[acl.Principal] = true
-	}
-	for i := range c.config.Principals {
-		if name := c.config.Principals[i].Name; usualSpelling(name, nil) == name {
-			hasACLs[name] = true
-		}
-	}
-	spellings := map[string]string{} // It finds these principals by their lower-case name or their CN.
-	for _, principal := range slices.Sorted(maps.Keys(hasACLs)) {
+	isCorrect := correctlySpeltPrincipals(c)
+	spellings := map[string]string{} // The keys are each principal's CN and its lower-case name.
+	for _, principal := range slices.Sorted(maps.Keys(isCorrect)) {
 		spellings[commonName(principal)] = principal
 		spellings[strings.ToLower(principal)] = principal
 	}
 	for _, b := range quotas {
+		if isCorrect[b.Principal()] {
+			continue
+		}
 		meant := usualSpelling(b.Principal(), spellings)
-		if !hasACLs[meant] {
+		if !isCorrect[meant] {
 			meant = cmp.Or(spellings[commonName(meant)], meant)
 		}
-		if meant != b.Principal() && !hasACLs[b.Principal()] {
+		if meant != b.Principal() {
 			summary := fmt.Sprintf("The %s probably limits no client", b.Words())
 			found = append(found, c.aboutValue("principal_misspelt", b.Entity, "", summary,
 				fmt.Sprintf("Kafka compares principals exactly. Did you mean %q?", meant)))

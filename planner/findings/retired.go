@@ -63,33 +63,18 @@ func countGrants(s *state.Snapshot, principal string) int {
 // others. The resources outside of all teams count as one more team. The principal blocks of all folders add up,
 // so emptying one of them does not retire the principal.
 func accessElsewhere(c *cluster) (found []Finding) {
-	revokedFrom := map[config.Grantee]bool{} // A grantee is a pair of a principal and a team.
-	losesAccess, gainsAccess := map[string]bool{}, map[string]bool{}
-	removed := state.ACLsWithout(c.live.ACLs(), c.snapshot.ACLs())
-	for _, acl := range removed {
-		if !acl.Deny && c.config.AbsentPrincipal(acl.Principal) == nil {
-			revokedFrom[c.config.GranteeOf(acl)] = true
-			losesAccess[acl.Principal] = true
-		}
-	}
-	added := state.ACLsWithout(c.snapshot.ACLs(), c.live.ACLs())
-	for _, acl := range added {
-		if !acl.Deny {
-			gainsAccess[acl.Principal] = true
-		}
-	}
+	revokedFrom := c.granteesThatOnlyLoseAccess()
+	losesAccess := lists.Set(lists.Map(revokedFrom, func(g config.Grantee) string { return g.Principal }))
 	kept := map[string][]state.ACL{}
 	keepsAccessInTeam := map[config.Grantee]bool{}
 	for _, acl := range c.snapshot.ACLs() {
-		seemsRetired := losesAccess[acl.Principal] && !gainsAccess[acl.Principal]
-		if !acl.Deny && seemsRetired {
+		if !acl.Deny && losesAccess[acl.Principal] {
 			keepsAccessInTeam[c.config.GranteeOf(acl)] = true
 			kept[acl.Principal] = append(kept[acl.Principal], acl)
 		}
 	}
-	for _, g := range slices.SortedFunc(maps.Keys(revokedFrom), config.Grantee.Compare) {
-		keepsOnlyElsewhere := len(kept[g.Principal]) > 0 && !keepsAccessInTeam[g]
-		if !keepsOnlyElsewhere {
+	for _, g := range revokedFrom {
+		if keepsAccessInTeam[g] || len(kept[g.Principal]) == 0 {
 			continue
 		}
 		if slices.Contains(c.snapshot.Access.VitalPrincipals(), g.Principal) {
@@ -110,4 +95,25 @@ func accessElsewhere(c *cluster) (found []Finding) {
 		found = append(found, f)
 	}
 	return found
+}
+
+// granteesThatOnlyLoseAccess returns the pairs of a principal and a team that lose an ALLOW rule, sorted. It skips
+// principals that gain an ALLOW rule in any team, and those with an absent_principal block.
+func (c *cluster) granteesThatOnlyLoseAccess() []config.Grantee {
+	added := state.ACLsWithout(c.snapshot.ACLs(), c.live.ACLs())
+	gainsAccess := map[string]bool{}
+	for _, acl := range added {
+		if !acl.Deny {
+			gainsAccess[acl.Principal] = true
+		}
+	}
+	removed := state.ACLsWithout(c.live.ACLs(), c.snapshot.ACLs())
+	grantees := map[config.Grantee]bool{}
+	for _, acl := range removed {
+		if acl.Deny || gainsAccess[acl.Principal] || c.config.AbsentPrincipal(acl.Principal) != nil {
+			continue
+		}
+		grantees[c.config.GranteeOf(acl)] = true
+	}
+	return slices.SortedFunc(maps.Keys(grantees), config.Grantee.Compare)
 }

@@ -94,21 +94,10 @@ func transactionalPrincipals(acls []state.ACL) []string {
 // lockedOutPrincipal guesses the principal of a client that needs an operation on all of the given
 // resources. It returns that principal if it loses the right, and "" otherwise.
 //
-// A principal fits the client better if its ACLs name a resource than if they use the wildcard. Later resources
-// weigh more than earlier ones: for a topic and a group, naming the group counts more. If another principal fits
-// equally well and keeps the right, the client may be using that principal, so the result is "".
+// If another principal fits the client equally well and keeps the right, the client may be using that principal,
+// so the result is "".
 func lockedOutPrincipal(before, after *state.Authorizer, op state.Operation, resources ...state.Resource) string {
-	fit := map[string]int{}
-	for i, r := range resources {
-		named := before.On(r).NamedPrincipals(op)
-		for _, principal := range before.On(r).Principals(op) {
-			points := 0
-			if slices.Contains(named, principal) {
-				points = 1 << i // That is more than all earlier resources together.
-			}
-			fit[principal] += points
-		}
-	}
+	fit := fitByPrincipal(before, op, resources)
 	hasAll := func(p *state.Authorizer, principal string) bool {
 		return lists.All(resources, func(r state.Resource) bool { return p.On(r).Allow(principal, op) })
 	}
@@ -125,6 +114,25 @@ func lockedOutPrincipal(before, after *state.Authorizer, op state.Operation, res
 		return ""
 	}
 	return likeliest
+}
+
+// fitByPrincipal scores how well each principal fits a client that needs an operation on the given resources.
+//
+// A principal gets points for each resource that its ACLs name. If they use only the wildcard, it is in the result
+// with 0 points. Later resources weigh more: for a topic and a group, naming the group counts more.
+func fitByPrincipal(acls *state.Authorizer, op state.Operation, resources []state.Resource) map[string]int {
+	fit := map[string]int{}
+	for i, r := range resources {
+		named := acls.On(r).NamedPrincipals(op)
+		for _, principal := range acls.On(r).Principals(op) {
+			points := fit[principal]
+			if slices.Contains(named, principal) {
+				points += 1 << i // That is more than all earlier resources together.
+			}
+			fit[principal] = points
+		}
+	}
+	return fit
 }
 
 // causeOf returns the change that takes away a principal's access to a topic. It prefers the change that

@@ -28,10 +28,10 @@ func brokersWithoutSite(c *cluster) (found []Finding) {
 	for i := range c.snapshot.Brokers {
 		b := &c.snapshot.Brokers[i]
 		rack := c.rack(b)
-		hasReplicas := func(t state.Topic) bool { return t.HasReplicasOn(b.ID) }
 		if sites.Of(rack) != "" {
 			continue
 		}
+		hasReplicas := func(t state.Topic) bool { return t.HasReplicasOn(b.ID) }
 		isRackKnown := rack != "" // A broker that is down may have a rack that the cluster does not show.
 		isDownButInUse := !b.Alive && isRackKnown && slices.ContainsFunc(c.snapshot.Topics, hasReplicas)
 		if b.Alive || isDownButInUse {

@@ -98,7 +98,10 @@ func (b *balancer) bestSwap(broker int16, items [][]*item) swap {
 	pieces := rotated(b.usable, seed)
 	partnersTried := 0
 	for _, partner := range slices.Concat(pieces[:]...) {
-		if partner == broker || partnersTried == maxPartners {
+		if partnersTried == maxPartners {
+			break
+		}
+		if partner == broker {
 			continue
 		}
 		gives := b.halfSwaps(items[broker], broker, partner)

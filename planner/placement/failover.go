@@ -113,8 +113,11 @@ func failoverChoices(partitions []*partition, measure Measure, lists []int16) []
 // failoverMeasure returns the measure that the Balance evens out after a failure. It returns false
 // if the Balance has no such measure, or the cluster has too many brokers.
 func (m *model) failoverMeasure() (Measure, bool) {
+	if m.Balance == nil {
+		return 0, false
+	}
 	for _, measure := range []Measure{NetworkOut, LeaderCount} {
-		if m.Balance != nil && slices.Contains(m.Balance.Measures, measure) {
+		if slices.Contains(m.Balance.Measures, measure) {
 			return measure, canCountPairs(len(m.Brokers))
 		}
 	}
@@ -174,10 +177,10 @@ func (m *model) reorder(measure Measure, lists []int16) {
 	choices := failoverChoices(movable, measure, lists)
 	leastGain := m.gainToReorder()
 	for range maxPasses {
-		before, peaks := slices.Clone(lists), loads.peaks()
+		listsBefore, peaksBefore := slices.Clone(lists), loads.peaks()
 		loads.search(choices, fixedReorderCost, roundsFor(len(choices), maxRounds))
-		if !lowersPeak(measure, peaks, loads.peaks(), leastGain) {
-			copy(lists, before)
+		if !lowersPeak(measure, peaksBefore, loads.peaks(), leastGain) {
+			copy(lists, listsBefore)
 			return
 		}
 		leastGain = gainToContinue * m.Balance.Tolerance
@@ -269,8 +272,10 @@ func (b *balancer) redirectForFailures() {
 		from := p.list[1]
 		candidates = candidates[:0]
 		for _, to := range it.topic.Eligible {
-			isNewToPartition := !has(p.list, to) && !it.wasOn(to)
-			if isNewToPartition && b.rackOf[to] == b.rackOf[from] {
+			if b.rackOf[to] != b.rackOf[from] {
+				continue
+			}
+			if isNewToPartition := !has(p.list, to) && !it.wasOn(to); isNewToPartition {
 				candidates = append(candidates, to)
 			}
 		}

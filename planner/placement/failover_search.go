@@ -10,7 +10,7 @@ import "iter"
 // A gain is a fall in the penalty.
 
 // search gives each partition its best order, in rounds, until at most 1 % of the partitions still
-// gain. Other successors than at the start have a fixed cost, so a list changes only for a gain above that cost.
+// gain. Replacing the original successors has a fixed cost, so a list changes only for a gain above that cost.
 // costInPartitions is that cost, as a multiple of the load of an average partition.
 func (f *failoverLoads) search(partitions []failoverPartition, costInPartitions float64, rounds int) {
 	atStart := make([][failureKinds]int16, len(partitions))
@@ -114,7 +114,7 @@ func (f *failoverLoads) otherOrders(list []int16) iter.Seq[[]int16] {
 	}
 }
 
-// ranksNoWorse reports whether no new successor has a worse leader rank than the one that it replaces.
+// ranksNoWorse reports whether no new successor has a worse successorRank than the one that it replaces.
 func (f *failoverLoads) ranksNoWorse(p *failoverPartition, next, present successors) bool {
 	for kind, b := range next.brokers {
 		if b != none && f.rank(p.id, b) > f.rank(p.id, present.brokers[kind]) {

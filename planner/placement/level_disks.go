@@ -70,9 +70,12 @@ func (l *leveler) emptierTarget(c *openChoice) int16 {
 	}
 	targets := lists.Filter(c.topic.Eligible, canTake)
 	limit := l.meanUsed(append(targets, *c.broker)) + maxAboveMean
+	if used <= limit {
+		return none
+	}
 	usedWithCopy := func(b int16) float64 { return l.disks[b].usedWith(c.bytes()) }
 	targets = slices.DeleteFunc(targets, func(b int16) bool { return usedWithCopy(b) > limit })
-	if used <= limit || len(targets) == 0 {
+	if len(targets) == 0 {
 		return none
 	}
 	return slices.MinFunc(targets, func(a, b int16) int {

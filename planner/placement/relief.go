@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 
+	"ballast/internal/lists"
 	"ballast/state"
 )
 
@@ -27,7 +28,7 @@ func (m *model) relieveDisks(isPaused bool) {
 		needed := max(d.NeededSoon, state.DiskReserve(d.Capacity))
 		return needed - d.freeAtEnd
 	}
-	tooFull := slices.DeleteFunc(slices.Clone(m.usable), func(broker int16) bool { return lacking(broker) <= 0 })
+	tooFull := lists.Filter(m.usable, func(broker int16) bool { return lacking(broker) > 0 })
 	if len(tooFull) == 0 {
 		return
 	}

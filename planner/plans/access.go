@@ -136,18 +136,15 @@ func (o *stepBuilder) addGrants(changes []AccessChange) {
 // drain ends. To keep waits_for short, only the first revocation waits for the earlier steps, and
 // the other revocations wait for the first.
 func (o *stepBuilder) addRevocations(changes []AccessChange) {
-	var waitsFor []int
-	for _, s := range o.steps {
-		isQuick := slices.Contains([]Kind{CreateTopic, SetConfig, AddPartitions, DeleteTopic}, s.Kind)
-		startsAtOnce := len(s.WaitsFor) == 0 // Otherwise even a quick step could be waiting for a copy.
-		if s.Kind == Grant || (isQuick && startsAtOnce) {
-			waitsFor = append(waitsFor, s.ID)
-		}
-	}
-	firstRevocationID := len(o.steps) + 1
+	stepsBefore := len(o.steps)
+	firstRevocationID := stepsBefore + 1
 	revoke := func(g config.Grantee, acls []state.ACL, earlier []Step) {
-		o.add(aclStep(Revoke, g, acls, earlier), waitsFor...)
-		waitsFor = []int{firstRevocationID}
+		s := aclStep(Revoke, g, acls, earlier)
+		if isFirst := len(o.steps) == stepsBefore; isFirst {
+			o.add(s, o.quickStepIDs()...)
+		} else {
+			o.add(s, firstRevocationID)
+		}
 	}
 	grants := o.stepsOf(Grant)
 	for _, c := range changes {
@@ -161,6 +158,18 @@ func (o *stepBuilder) addRevocations(changes []AccessChange) {
 			revoke(c.Grantee, denied, earlier)
 		}
 	}
+}
+
+// quickStepIDs returns the IDs of the grants, and of the topic changes that neither copy data nor wait for other steps.
+func (o *stepBuilder) quickStepIDs() (ids []int) {
+	for _, s := range o.steps {
+		isQuick := slices.Contains([]Kind{CreateTopic, SetConfig, AddPartitions, DeleteTopic}, s.Kind)
+		startsAtOnce := len(s.WaitsFor) == 0 // Otherwise even a quick step could be waiting for a copy.
+		if s.Kind == Grant || (isQuick && startsAtOnce) {
+			ids = append(ids, s.ID)
+		}
+	}
+	return ids
 }
 
 func (o *stepBuilder) stepsOf(kind Kind) (steps []Step) {

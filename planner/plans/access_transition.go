@@ -132,16 +132,21 @@ func (t *AccessTransition) lostRights(
 			}
 			endsOpenAccess := decisionBefore == state.Unprotected && isOpen
 			for _, acl := range changed {
-				isNew := slices.Contains(after, acl)
-				addsDeny, revokesAllow := acl.Deny && isNew, !acl.Deny && !isNew
-				restricts := addsDeny || revokesAllow
-				if (restricts && acl.Matches(try)) || endsOpenAccess {
+				if endsOpenAccess || restrictsAttempt(acl, try, after) {
 					lost = append(lost, lostRight{Attempt: try, resource: r, cause: acl})
 				}
 			}
 		}
 	}
 	return lost
+}
+
+// restrictsAttempt reports whether a changed ACL is a new DENY or a revoked ALLOW that matches the attempt.
+func restrictsAttempt(changed state.ACL, try state.Attempt, aclsAfter state.ResourceACLs) bool {
+	isNew := slices.Contains(aclsAfter, changed)
+	addsDeny := isNew && changed.Deny
+	revokesAllow := !isNew && !changed.Deny
+	return (addsDeny || revokesAllow) && changed.Matches(try)
 }
 
 // certainFor returns the ACLs without the grants that might not work for a host. Older brokers do not support address

@@ -49,10 +49,14 @@ func (c *ValueChange) NeededConsent() config.Consent {
 // differs from the declaration. It returns "" if there is none.
 func (c *Change) RetentionLeftDifferent(want *config.Topic, live *state.Topic) string {
 	for _, name := range keysOf(live.Overrides(), want.Config) {
+		if !state.IsRetentionKey(name) || c.Changed(name) != nil {
+			continue
+		}
 		declared := SetOrAbsent(ValueIn(want.Config, name))
-		isManaged := declared != Absent || !topicconfig.IsForeignKey(name, want.IgnoreConfig)
-		isLeftAlone := isManaged && state.IsRetentionKey(name) && c.Changed(name) == nil
-		if isLeftAlone && !ConfigKey(c.Topic, name).Same(Override(live, name), declared) {
+		if declared == Absent && topicconfig.IsForeignKey(name, want.IgnoreConfig) {
+			continue // ballast does not manage this config.
+		}
+		if !ConfigKey(c.Topic, name).Same(Override(live, name), declared) {
 			return name
 		}
 	}

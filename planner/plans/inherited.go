@@ -108,27 +108,39 @@ func withHiddenTopics(s *state.Snapshot) (topics []*state.Topic) {
 
 // addInheritingTopic adds a topic, and the records that it loses, to each edit whose default it inherits. The
 // argument own is the plan's change of the topic itself, which is applied first and can add or remove
-// overrides. A topic whose configs are unknown is assumed to inherit every default.
-//
-// If an edit removes a default, the new effective value counts as unknown. The cluster does not
-// show which value would apply without the default.
+// overrides.
 func (c *ValueChange) addInheritingTopic(t *state.Topic, own *Change, inheritance *state.Inheritance) {
-	// inheritedEdit returns the edit of a config's default, or nil if there is none or the topic has an override.
-	inheritedEdit := func(key string) *ValueEdit {
-		isOverridden := t.Config[key].Source == state.SourceTopic
-		if planned := own.Changed(key); planned != nil {
-			isOverridden = planned.AfterSource == state.SourceTopic
+	transition := c.inheritedTransition(t, own, inheritance)
+	for i := range c.Values {
+		topicKey := c.Kind().Key(c.Values[i].Name).Topic
+		if v := c.inheritedEdit(t, own, topicKey); v != nil {
+			v.Topics = append(v.Topics, t.Name)
+			v.addLoss(t.Name, transition.Loss(topicKey))
 		}
-		if isOverridden {
-			return nil
-		}
-		return c.InheritedAs(key)
 	}
-	// The topic's own change comes first. So the configs after that change are the configs before the defaults change.
-	withOldDefaults := NewConfigTransition(t, own.Config, inheritance).After
-	transition := ConfigTransition{topic: t}
-	transition.Before = func(key string) (string, bool) {
-		v := inheritedEdit(key)
+}
+
+// inheritedEdit returns the edit of a config's default. It returns nil if there is none, or if the topic has an
+// override after its own change. A topic whose configs are unknown is assumed to inherit every default.
+func (c *ValueChange) inheritedEdit(t *state.Topic, own *Change, key string) *ValueEdit {
+	source := t.Config[key].Source
+	if planned := own.Changed(key); planned != nil {
+		source = planned.AfterSource
+	}
+	if source == state.SourceTopic {
+		return nil
+	}
+	return c.InheritedAs(key)
+}
+
+// inheritedTransition returns a topic's configs with the old defaults and with the new ones. Both sides include the
+// topic's own change.
+func (c *ValueChange) inheritedTransition(
+	t *state.Topic, own *Change, inheritance *state.Inheritance,
+) ConfigTransition {
+	withOwnChange := NewConfigTransition(t, own.Config, inheritance).After
+	withOldDefaults := func(key string) (string, bool) {
+		v := c.inheritedEdit(t, own, key)
 		switch {
 		case v != nil && v.Before != nil:
 			return *v.Before, true
@@ -136,25 +148,19 @@ func (c *ValueChange) addInheritingTopic(t *state.Topic, own *Change, inheritanc
 			value, known := inheritance.Inherited(key)
 			return value.Value, known
 		}
-		return withOldDefaults(key)
+		return withOwnChange(key)
 	}
-	transition.After = func(key string) (string, bool) {
-		v := inheritedEdit(key)
+	withNewDefaults := func(key string) (string, bool) {
+		v := c.inheritedEdit(t, own, key)
 		switch {
 		case v == nil:
-			return withOldDefaults(key)
-		case v.After == nil:
+			return withOwnChange(key)
+		case v.After == nil: // The edit removes the default. The cluster does not show which value applies then.
 			return "", false
 		}
 		return *v.After, true
 	}
-	for i := range c.Values {
-		topicKey := c.Kind().Key(c.Values[i].Name).Topic
-		if v := inheritedEdit(topicKey); v != nil {
-			v.Topics = append(v.Topics, t.Name)
-			v.addLoss(t.Name, transition.Loss(topicKey))
-		}
-	}
+	return ConfigTransition{topic: t, Before: withOldDefaults, After: withNewDefaults}
 }
 
 // addLoss records what a topic loses. Topics with the same loss share one entry.

@@ -62,7 +62,7 @@ func (t *AccessTransition) brokerLockouts() (found []diag.Diagnostic) {
 // firstClusterACLLockouts protects a cluster whose brokers seem to work without any ACL. Its first ACLs must give both
 // the brokers and ballast their rights at once. A DENY rule prevents that, because apply creates it before the grants.
 func (t *AccessTransition) firstClusterACLLockouts() (found []diag.Diagnostic) {
-	if !t.SeemsOpen || len(t.Before.On(state.WholeCluster)) > 0 {
+	if !t.mayRelyOnOpenAccess() {
 		return nil
 	}
 	after := t.After.On(state.WholeCluster)
@@ -153,33 +153,52 @@ func (t *AccessTransition) lostByBallast() (lost []lostRight) {
 		}
 	}
 	for _, principal := range t.live.Access.OwnPrincipals() {
-		// A principal with an ACL for Alter on the cluster is probably not a super user, who would need no ACL. If such
-		// a principal can see a topic without ACLs, the cluster allows access by default.
-		isAdmin := t.Before.On(state.WholeCluster).Allow(principal, state.OpAlter)
-		tookSnapshot := slices.Contains(t.live.Access.Reader, principal)
-		seesTopicWithoutACL := tookSnapshot && t.showsUnprotected
-		isOpen := isAdmin && seesTopicWithoutACL
-		// SeemsOpen is weaker evidence: some clients use a resource without ACLs. If the cluster resource has no ACL
-		// either, ballast may rely on the default too.
-		mayRelyOnOpen := t.SeemsOpen && len(t.Before.On(state.WholeCluster)) == 0
-		// A super user loses nothing. So a loss counts only if something suggests that the principal depends on ACLs.
-		counts := func(l lostRight) bool {
-			// An ACL that does not match the attempt can take the right away only by being the resource's first.
-			isFirstACL := !l.cause.Matches(l.Attempt)
-			endsOpenAccess := mayRelyOnOpen && (l.cause.Deny || isFirstACL)
-			namesPrincipal := l.cause.Principal == principal
-			return isAdmin || namesPrincipal || endsOpenAccess
-		}
+		isOpen := t.provesOpen(principal)
+		isRealLoss := t.realLossFilter(principal)
 		for _, r := range resources {
 			onResource := t.lostRights(principal, r, isOpen, usedOperations[r.Kind]...)
-			lost = append(lost, lists.Filter(onResource, counts)...)
+			lost = append(lost, lists.Filter(onResource, isRealLoss)...)
 		}
+		mayBeOpen := isOpen || t.mayRelyOnOpenAccess() // For the journal, weaker evidence is enough.
 		for _, right := range journalRights(t.plan.Journal) {
-			onJournal := t.lostRights(principal, right.Resource, isOpen || mayRelyOnOpen, right.Operation)
-			lost = append(lost, lists.Filter(onJournal, counts)...)
+			onJournal := t.lostRights(principal, right.Resource, mayBeOpen, right.Operation)
+			lost = append(lost, lists.Filter(onJournal, isRealLoss)...)
 		}
 	}
 	return lost
+}
+
+// isAdminByACL reports whether an ACL gives a principal Alter on the cluster before the plan. Such a principal is
+// probably not a super user, who would need no ACL.
+func (t *AccessTransition) isAdminByACL(principal string) bool {
+	return t.Before.On(state.WholeCluster).Allow(principal, state.OpAlter)
+}
+
+// provesOpen reports whether a principal that seems to need ACLs has seen a topic that has none.
+func (t *AccessTransition) provesOpen(principal string) bool {
+	tookSnapshot := slices.Contains(t.live.Access.Reader, principal)
+	return t.isAdminByACL(principal) && tookSnapshot && t.showsUnprotected
+}
+
+// mayRelyOnOpenAccess reports whether the cluster seems to be open, and has no ACL on the cluster resource yet.
+// The brokers and ballast may then have their rights only by default.
+func (t *AccessTransition) mayRelyOnOpenAccess() bool {
+	return t.SeemsOpen && len(t.Before.On(state.WholeCluster)) == 0
+}
+
+// realLossFilter returns a test of whether a principal really loses a right. A super user loses nothing, so a loss
+// counts only if something suggests that the principal depends on ACLs.
+func (t *AccessTransition) realLossFilter(principal string) func(lostRight) bool {
+	isAdmin := t.isAdminByACL(principal)
+	mayRelyOnOpen := t.mayRelyOnOpenAccess()
+	return func(l lostRight) bool {
+		if isAdmin || l.cause.Principal == principal {
+			return true
+		}
+		// An ACL that does not match the attempt can take the right away only by being the resource's first.
+		isFirstACL := !l.cause.Matches(l.Attempt)
+		return mayRelyOnOpen && (l.cause.Deny || isFirstACL)
+	}
 }
 
 // journalRights returns the resources and operations that a journal uses.

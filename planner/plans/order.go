@@ -29,7 +29,7 @@ func Order(p *Plan) []Step {
 		}
 	}
 	if p.Apply.ReclaimFirst {
-		o.addDeletions(changes)
+		o.addDeletionsBeforeMoves(deleteSteps(changes))
 	}
 	moving := map[string][]*InFlight{}
 	for i := range inFlight {
@@ -40,7 +40,7 @@ func Order(p *Plan) []Step {
 	}
 	o.addLogDirMoves(p.LogDirMoves)
 	if !p.Apply.ReclaimFirst {
-		o.addDeletions(changes)
+		o.addDeletionsAfterMoves(deleteSteps(changes))
 	}
 	o.addValues(p.Values)
 	o.addRevocations(p.Access)
@@ -189,28 +189,39 @@ func moveOf(topic string, a *Assignment) Move {
 	return Move{Topic: topic, Partition: a.Partition, Before: a.Before, After: a.After}
 }
 
-// addDeletions adds the steps that delete topics. To keep waits_for short, only the first deletion
-// waits for all moves, and the other deletions wait for the first. With reclaim_first the order is
-// reversed: the last deletion waits for the other deletions, and all moves wait for the last.
-func (o *stepBuilder) addDeletions(changes []Change) {
-	var ids []int
+// deleteSteps returns a step, still without an id, for each topic that the plan deletes.
+func deleteSteps(changes []Change) (steps []Step) {
 	for i := range changes {
-		c := &changes[i]
-		if c.Action != Delete {
-			continue
+		if c := &changes[i]; c.Action == Delete {
+			steps = append(steps, Step{Kind: DeleteTopic, Topic: c.Topic, MaxBytes: c.MaxBytes, AllowRemote: c.AllowRemote})
 		}
-		waits := o.reassigns
-		if len(ids) > 0 && !o.settings.ReclaimFirst {
-			waits = ids[:1]
-		}
-		s := Step{Kind: DeleteTopic, Topic: c.Topic, MaxBytes: c.MaxBytes, AllowRemote: c.AllowRemote}
-		ids = append(ids, o.add(s, waits...))
 	}
-	if len(ids) > 0 && o.settings.ReclaimFirst {
-		last := len(ids) - 1
-		o.lastDeletion = ids[last]
-		// An empty list must be nil, because checkNotEdited compares the steps with decoded ones.
-		o.step(o.lastDeletion).WaitsFor = append([]int(nil), ids[:last]...)
+	return steps
+}
+
+// addDeletionsBeforeMoves adds the deletions for reclaim_first. To keep waits_for short, the last deletion waits for
+// the other deletions, and the moves wait only for the last.
+func (o *stepBuilder) addDeletionsBeforeMoves(deletions []Step) {
+	if len(deletions) == 0 {
+		return
+	}
+	last := len(deletions) - 1
+	var otherIDs []int
+	for _, s := range deletions[:last] {
+		otherIDs = append(otherIDs, o.add(s))
+	}
+	o.lastDeletion = o.add(deletions[last], otherIDs...)
+}
+
+// addDeletionsAfterMoves adds deletions that wait for all moves. To keep waits_for short, only the first deletion
+// lists the moves, and the other deletions wait for the first.
+func (o *stepBuilder) addDeletionsAfterMoves(deletions []Step) {
+	if len(deletions) == 0 {
+		return
+	}
+	firstID := o.add(deletions[0], o.reassigns...)
+	for _, s := range deletions[1:] {
+		o.add(s, firstID)
 	}
 }
 

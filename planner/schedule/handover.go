@@ -65,7 +65,7 @@ func Handovers(moves []*Move, successors func(move int) []int32, brokers int, l 
 }
 
 // handOver adds a move's bytes to the successor with the least to send, and returns that broker. It returns None if
-// the successor would limit the run at least as much as the present leader does.
+// the successor would then send at least as much as the leader does now, and more than any broker receives.
 func (t traffic) handOver(m *Move, successors []int32, mostReceived int64) int32 {
 	bytes := m.size() * int64(len(m.To))
 	if bytes == 0 || len(successors) == 0 {

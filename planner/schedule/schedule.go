@@ -278,21 +278,25 @@ func (w *Window) startAlike(waiting []*Move) (chosen []int) {
 // moves must have the same urgency. In a large plan, this quick test avoids the slower checks for most moves.
 func (w *Window) withFreeSlots(waiting []*Move) []int {
 	isEmergency := waiting[0].Urgency().IsEmergency()
-	slots := max(w.PerBroker, 1)
 	w.candidates = w.candidates[:0]
 	for i, m := range waiting {
-		lacksSlot := m.Source != None && w.out[m.Source].largeCopies >= slots
-		for _, b := range m.To {
-			lacksSlot = lacksSlot || w.in[b].largeCopies >= slots
-		}
 		// PerBroker does not hold back an emergency, a move without copies, or a copy that may be small.
-		mustWaitIfLarge := lacksSlot && !isEmergency && len(m.To) > 0
-		isRuledOut := mustWaitIfLarge && m.Bytes > w.bytesPerRound(m.To[0])
-		if !isRuledOut {
+		if isEmergency || len(m.To) == 0 || w.hasFreeSlots(m) || m.Bytes <= w.bytesPerRound(m.To[0]) {
 			w.candidates = append(w.candidates, i)
 		}
 	}
 	return w.candidates
+}
+
+// hasFreeSlots reports whether PerBroker allows another large copy on the sender and on all receivers of a move.
+func (w *Window) hasFreeSlots(m *Move) bool {
+	slots := max(w.PerBroker, 1)
+	for _, b := range m.To {
+		if w.in[b].largeCopies >= slots {
+			return false
+		}
+	}
+	return m.Source == None || w.out[m.Source].largeCopies < slots
 }
 
 // receiversOf returns the brokers that copy from a sender, which can be None.

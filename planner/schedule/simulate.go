@@ -289,20 +289,32 @@ func (s *simulator) addCandidate(i int) {
 // dequeueStarted removes started moves from a queue, and considers the next ones. It shifts only the ends of the
 // queue, since the rest can be long.
 func (s *simulator) dequeueStarted(queue *[]int) {
-	hasStarted := func(i int) bool { return s.stages[i] == isStarted }
 	front, back := s.ends(*queue)
-	frontLeft, backLeft := slices.DeleteFunc(front, hasStarted), slices.DeleteFunc(back, hasStarted)
 	hasMiddle := len(*queue) > len(front)+len(back)
-	isEndUsedUp := len(frontLeft) == 0 || len(backLeft) == 0
+	startedInFront := s.shiftWaitingRight(front)
+	startedInBack := s.shiftWaitingLeft(back)
+	// The waiting moves are now next to each other, with the free slots before and after them.
+	*queue = (*queue)[startedInFront : len(*queue)-startedInBack]
+
+	isEndUsedUp := startedInFront == len(front) || startedInBack == len(back)
 	if hasMiddle && isEndUsedUp {
 		s.hasUntriedMoves = true
 	}
-	// The queue is now [frontLeft, gap, middle, backLeft, gap]. Cut off the last gap, and close the first gap by
-	// shifting frontLeft up to the middle.
-	startedInFront, startedInBack := len(front)-len(frontLeft), len(back)-len(backLeft)
-	*queue = (*queue)[startedInFront : len(*queue)-startedInBack]
-	copy(*queue, frontLeft)
 	s.considerEnds(*queue)
+}
+
+// shiftWaitingLeft shifts the waiting moves to the start of a part of a queue, in place and in order. It returns the
+// number of slots that the started moves leave free.
+func (s *simulator) shiftWaitingLeft(part []int) (freed int) {
+	waiting := slices.DeleteFunc(part, func(i int) bool { return s.stages[i] == isStarted })
+	return len(part) - len(waiting)
+}
+
+// shiftWaitingRight is like shiftWaitingLeft, but shifts the waiting moves to the end of the part.
+func (s *simulator) shiftWaitingRight(part []int) (freed int) {
+	freed = s.shiftWaitingLeft(part)
+	copy(part[freed:], part)
+	return freed
 }
 
 // start puts a move in flight. The move ends at once if it has nothing to copy.

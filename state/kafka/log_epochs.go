@@ -119,39 +119,23 @@ func (c *logContents) isFenced(own epochID) bool {
 }
 
 // latest returns the last record of the highest epoch, and the texts of its chain, from the
-// checkpoint up to that record. It considers only valid records. A record is valid if no message is
-// missing from it, or from an earlier record of its chain.
+// checkpoint up to that record. It considers only valid records.
 func (c *logContents) latest() (last recordID, texts [][]byte) {
-	type record struct {
-		pieces   [][]byte
-		previous recordID
-	}
+	valid := c.validRecords()
 	firstOffset := c.firstOffsets()
-	valid := map[recordID]record{}
-	bySequence := func(a, b messageID) int { return cmp.Compare(a.seq, b.seq) }
-	for _, id := range slices.SortedFunc(maps.Keys(c.messages), bySequence) {
-		// A message names the epoch of the previous record only if that differs from its own epoch.
-		previousEpoch := cmp.Or(c.messages[id].follows, id.epoch)
-		previous := recordID{epoch: previousEpoch, seq: id.seq - 1}
-		_, followsValid := valid[previous]
-		isCheckpoint := id.seq == 1
-		isInChain := isCheckpoint || followsValid
-		isFirstMessage := id.index == 0 // Each record is handled once, at its first message.
-		if !isFirstMessage || !isInChain {
-			continue
+	supersedes := func(a, b recordID) bool {
+		switch {
+		case a.epoch == b.epoch:
+			return a.seq > b.seq
+		case a.epoch.number == b.epoch.number:
+			// This happens only if Kafka has lost the group and its generation. The epoch that wrote first wins.
+			return firstOffset[a.epoch] <= firstOffset[b.epoch]
 		}
-		pieces := c.pieces(id)
-		if pieces == nil {
-			continue
-		}
-		valid[id.recordID] = record{pieces: pieces, previous: previous}
-		isHigherEpoch := id.epoch.number > last.epoch.number
-		// Two epochs have the same number only if Kafka has lost the group and its generation. In that
-		// case, the epoch that wrote first wins.
-		// The <= covers two records of the same epoch: the later one wins, because the loop visits it later.
-		winsTie := id.epoch.number == last.epoch.number && firstOffset[id.epoch] <= firstOffset[last.epoch]
-		if isHigherEpoch || winsTie {
-			last = id.recordID
+		return a.epoch.number > b.epoch.number
+	}
+	for id := range valid {
+		if supersedes(id, last) {
+			last = id
 		}
 	}
 	for id := last; id.seq > 0; id = valid[id].previous {
@@ -159,6 +143,37 @@ func (c *logContents) latest() (last recordID, texts [][]byte) {
 	}
 	slices.Reverse(texts)
 	return last, texts
+}
+
+// validRecord is a record that has all its messages, as have all earlier records of its chain.
+type validRecord struct {
+	pieces   [][]byte
+	previous recordID
+}
+
+// validRecords returns the valid records by id.
+func (c *logContents) validRecords() map[recordID]validRecord {
+	valid := map[recordID]validRecord{}
+	// In this order, each record comes after the one that it follows.
+	bySequence := func(a, b messageID) int { return cmp.Compare(a.seq, b.seq) }
+	for _, id := range slices.SortedFunc(maps.Keys(c.messages), bySequence) {
+		if id.index != 0 {
+			continue // Each record is handled once, at its first message.
+		}
+		// A message names the epoch of the previous record only if that differs from its own epoch.
+		previousEpoch := cmp.Or(c.messages[id].follows, id.epoch)
+		previous := recordID{epoch: previousEpoch, seq: id.seq - 1}
+		_, followsValid := valid[previous]
+		isCheckpoint := id.seq == 1
+		isInChain := isCheckpoint || followsValid
+		if !isInChain {
+			continue
+		}
+		if pieces := c.pieces(id); pieces != nil {
+			valid[id.recordID] = validRecord{pieces: pieces, previous: previous}
+		}
+	}
+	return valid
 }
 
 // firstOffsets returns the offset of each epoch's oldest message.

@@ -99,9 +99,8 @@ func (c *Client) WhyNoGroups(ctx context.Context) string {
 // skips the brokers in l.avoid. With exactly two sites, each gets two replicas, so that the topic
 // stays writable if either site fails.
 func (l *Log) chooseBrokers(ctx context.Context, brokers []state.Broker) []state.BrokerID {
-	alive := slices.DeleteFunc(brokers, func(b state.Broker) bool { return !b.Alive })
-	isAvoided := func(b state.Broker) bool { return slices.Contains(l.avoid, b.ID) }
-	candidates := slices.DeleteFunc(slices.Clone(alive), isAvoided)
+	alive := lists.Filter(brokers, func(b state.Broker) bool { return b.Alive })
+	candidates := lists.Filter(alive, func(b state.Broker) bool { return !slices.Contains(l.avoid, b.ID) })
 	if len(candidates) == 0 {
 		candidates = alive
 	}
@@ -125,12 +124,13 @@ func (l *Log) chooseBrokers(ctx context.Context, brokers []state.Broker) []state
 	for len(replicas) < wanted && len(candidates) > 0 {
 		b := slices.MinFunc(candidates, byReplicasNearby)
 		candidates = slices.DeleteFunc(candidates, func(other state.Broker) bool { return other.ID == b.ID })
-		lastResort := len(replicas) == 0 && len(candidates) == 0
-		if lastResort || !l.isUnsuitable(ctx, b.ID) {
-			inSite[siteOf(b)]++
-			inRack[b.Rack]++
-			replicas = append(replicas, b.ID)
+		hasAlternative := len(replicas) > 0 || len(candidates) > 0
+		if hasAlternative && l.isUnsuitable(ctx, b.ID) {
+			continue
 		}
+		inSite[siteOf(b)]++
+		inRack[b.Rack]++
+		replicas = append(replicas, b.ID)
 	}
 	return replicas
 }

@@ -53,9 +53,15 @@ func (c *Client) RefreshMetadata(ctx context.Context, previous *state.Snapshot) 
 // poll is like withMoves, but fails if any part of the snapshot got no answer.
 func (c *Client) poll(ctx context.Context, read topicReader) (*state.Snapshot, error) {
 	s, partErrs, err := c.withMoves(ctx, read, c.rereadEnded)
-	gotNoAnswer := func(err error) bool { return isUnanswered(err) || errors.Is(err, state.ErrNoController) }
-	firstNoAnswer := cmp.Or(lists.Filter(partErrs, gotNoAnswer)...)
-	if err = cmp.Or(err, firstNoAnswer, ctx.Err()); err != nil {
+	if err != nil {
+		return nil, err
+	}
+	for _, err := range partErrs {
+		if isUnanswered(err) || errors.Is(err, state.ErrNoController) {
+			return nil, err
+		}
+	}
+	if err := ctx.Err(); err != nil {
 		return nil, err
 	}
 	return s, nil

@@ -296,10 +296,12 @@ func (c *Client) AddOffsets(ctx context.Context, s *state.Snapshot) error {
 	}
 	committed, unread := c.committedOffsets(ctx, s)
 	s.AddUnread(unread...)
+	if len(unread) > 0 {
+		return ctx.Err() // Some groups are unknown, so Committed stays nil.
+	}
 	noGroups := map[string]int64{} // A nil map would mean that the groups are unknown.
-	knowsAllGroups := len(unread) == 0
 	for tp, p := range s.Partitions {
-		if p.Offsets == nil || !knowsAllGroups {
+		if p.Offsets == nil {
 			continue
 		}
 		p.Offsets.Committed = committed[tp]

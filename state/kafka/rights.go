@@ -36,29 +36,36 @@ func (c *Client) MissingRights(ctx context.Context, needed []state.Right) ([]sta
 	if err != nil {
 		return nil, err
 	}
-	var missing []state.Right
-	for _, r := range needed {
-		isReported := allowed[r.Topic] != nil
-		denied := isReported && !allowed[r.Topic].has(r.Operation)
+	isDenied := func(r state.Right) bool {
 		if r.Operation == state.OpCreate {
-			denied = mayNotCreate[r.Topic]
+			return mayNotCreate[r.Topic]
 		}
-		if !denied {
-			continue
-		}
-		// Without Describe on the cluster, Kafka reports no cluster rights at all, as seen on Kafka 4.4. The client may
-		// then have the needed right after all, so Describe is reported as missing in its place. The exception is Alter:
-		// a client with Alter would also have Describe, so Alter is certainly missing.
-		hidesClusterRights := onCluster != nil && *onCluster == 0
-		isClusterRight := r.Topic == ""
-		if hidesClusterRights && isClusterRight && r.Operation != state.OpAlter {
-			r = state.Right{Operation: state.OpDescribe}
-		}
-		if !slices.Contains(missing, r) {
+		reported := allowed[r.Topic]
+		return reported != nil && !reported.has(r.Operation)
+	}
+	var missing []state.Right
+	for _, denied := range lists.Filter(needed, isDenied) {
+		if r := rightToReport(denied, onCluster); !slices.Contains(missing, r) {
 			missing = append(missing, r)
 		}
 	}
 	return missing, nil
+}
+
+// rightToReport returns the right that is certainly missing if Kafka shows a right as denied.
+//
+// Without Describe on the cluster, Kafka reports no cluster rights at all, as seen on Kafka 4.4. The client may
+// then have the denied right after all, so the result is Describe.
+func rightToReport(denied state.Right, onCluster *operationSet) state.Right {
+	if denied.Operation == state.OpAlter {
+		return denied // Alter implies Describe, so Kafka never hides it.
+	}
+	isClusterRight := denied.Topic == ""
+	hidesClusterRights := onCluster != nil && *onCluster == 0
+	if isClusterRight && hidesClusterRights {
+		return state.Right{Operation: state.OpDescribe}
+	}
+	return denied
 }
 
 // topicsToCheck returns the topics on which rights are needed: the existing ones, and those to be created. The latter

@@ -204,8 +204,9 @@ func (c *call) alter(r *kmsg.IncrementalAlterConfigsRequestResource, validateOnl
 	c.saveCatalog() // Brokers that lag keep showing the state before this change.
 	for name, value := range next {
 		c.saveOldConfig(r.ResourceType, r.ResourceName, name)
-		delete(overrides, name)
-		if value != nil {
+		if value == nil {
+			delete(overrides, name)
+		} else {
 			overrides[name] = *value
 		}
 	}

@@ -91,10 +91,9 @@ func (c *cluster) loadBroker(from *state.Broker) error {
 	}
 	b.loadDirs(from)
 	b.static["node.id"] = itoa(b.id)
-	b.static["broker.rack"] = b.rack
 	b.static["log.dirs"] = b.dirs[0].path
-	if b.rack == "" {
-		delete(b.static, "broker.rack")
+	if b.rack != "" {
+		b.static["broker.rack"] = b.rack
 	}
 	if v := from.TopicDefault(state.RetentionMs); v.Source == state.SourceStatic {
 		b.static["log.retention.ms"] = v.Value // The snapshot can have the retention in hours instead.

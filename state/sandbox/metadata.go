@@ -44,21 +44,22 @@ func metadata(c *call, req *kmsg.MetadataRequest, resp *kmsg.MetadataResponse) {
 		}
 		return
 	}
-	// The response already has an item for each requested topic, with its name or only its id. Each item first gets the
-	// error for a missing topic, which showTopic clears.
+	// The response already has an item for each requested topic, with its name or only its id.
 	for i := range resp.Topics {
 		out := &resp.Topics[i]
 		t := c.topicIDs[out.TopicID]
-		out.ErrorCode = kerr.UnknownTopicID.Code
 		if out.Topic != nil {
 			t = c.topics[*out.Topic]
-			out.ErrorCode = kerr.UnknownTopicOrPartition.Code
-			if nameProblem(*out.Topic) != "" {
-				out.ErrorCode = kerr.InvalidTopicException.Code
-			}
 		}
-		if t != nil {
+		switch {
+		case t != nil:
 			c.showTopic(t, out)
+		case out.Topic == nil:
+			out.ErrorCode = kerr.UnknownTopicID.Code
+		case nameProblem(*out.Topic) != "":
+			out.ErrorCode = kerr.InvalidTopicException.Code
+		default:
+			out.ErrorCode = kerr.UnknownTopicOrPartition.Code
 		}
 	}
 }
@@ -87,7 +88,7 @@ func (c *call) showTopic(t *topic, out *kmsg.MetadataResponseTopic) {
 }
 
 // offline returns those of the replicas that are on brokers that are not
-// alive, or on a log directory that has failed.
+// alive, or on a log directory that has failed. A replica in the ISR never counts as offline.
 func (c *cluster) offline(p *partition, replicas []int32) []int32 {
 	var out []int32
 	for _, id := range replicas {

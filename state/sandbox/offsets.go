@@ -71,14 +71,13 @@ func (c *call) committer(req *kmsg.OffsetCommitRequest) (*group, int16) {
 	claimsMembership := req.Generation >= 0 || req.MemberID != ""
 	if claimsMembership {
 		g, m, code := c.currentMember(req.Group, req.MemberID, req.Generation)
-		// While the group prepares a rebalance, a valid member comes with an error code. It can still commit.
-		if m != nil {
-			code = 0
+		switch {
+		case m == nil:
+			return g, code
+		case g.state == groupCompleting:
+			return g, kerr.RebalanceInProgress.Code
 		}
-		if code == 0 && g.state == groupCompleting {
-			code = kerr.RebalanceInProgress.Code
-		}
-		return g, code
+		return g, 0 // A valid member can commit even while the group prepares a rebalance.
 	}
 	g, code := c.ensureGroup(req.Group)
 	if code == 0 && g.state != groupEmpty {

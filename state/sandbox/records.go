@@ -222,8 +222,8 @@ func (c *cluster) deleteBefore(p *partition, offset int64) (int64, int16) {
 	maxRemoteLeft := max(0, l.start-offset) // Remote records are those before l.start.
 	l.remote = min(l.remote, maxRemoteLeft)
 	if offset > l.start {
-		recordsLeft, recordsBefore := float64(l.end-offset), float64(l.end-l.start)
-		bytesLeft := int64(float64(p.size) * recordsLeft / recordsBefore)
+		recordsLeft, allRecords := float64(l.end-offset), float64(l.end-l.start)
+		bytesLeft := int64(float64(p.size) * recordsLeft / allRecords)
 		c.trimLaggingFollowers(p, bytesLeft)
 		c.grow(p, bytesLeft-p.size) // The negative growth shrinks the replicas that are in sync.
 		at := l.batchIndex(offset)

@@ -257,18 +257,18 @@ func (c *call) assignNewPartitions(t *topic, r *kmsg.CreatePartitionsRequestTopi
 func deleteTopics(c *call, _ *kmsg.DeleteTopicsRequest, resp *kmsg.DeleteTopicsResponse) {
 	for i := range resp.Topics {
 		out := &resp.Topics[i]
-		t := c.topicIDs[out.TopicID]
-		out.ErrorCode = kerr.UnknownTopicID.Code
+		t, notFound := c.topicIDs[out.TopicID], kerr.UnknownTopicID
 		if out.Topic != nil {
-			t = c.topics[*out.Topic]
-			out.ErrorCode = kerr.UnknownTopicOrPartition.Code
+			t, notFound = c.topics[*out.Topic], kerr.UnknownTopicOrPartition
 		}
-		if t != nil {
-			out.Topic = &t.name
-			out.TopicID = t.id
-			out.ErrorCode = 0
-			c.sandbox.deleteTopic(t)
+		if t == nil {
+			out.ErrorCode = notFound.Code
+			continue
 		}
+		out.Topic = &t.name
+		out.TopicID = t.id
+		out.ErrorCode = 0
+		c.sandbox.deleteTopic(t)
 	}
 }
 

@@ -144,10 +144,16 @@ func describeQuotas(c *call, req *kmsg.DescribeClientQuotasRequest, resp *kmsg.D
 func matchesQuota(filter *kmsg.DescribeClientQuotasRequest, entity state.QuotaEntity) bool {
 	for _, wanted := range filter.Components {
 		name, has := entity[quotaParts[wanted.EntityType]]
-		hasWantedName := name != nil && wanted.Match != nil && *name == *wanted.Match
-		isOtherName := wanted.MatchType == kmsg.QuotasMatchTypeExact && !hasWantedName
-		isNotTheDefault := wanted.MatchType == kmsg.QuotasMatchTypeDefault && name != nil // A default has no name.
-		if !has || isOtherName || isNotTheDefault {
+		var matches bool
+		switch wanted.MatchType {
+		case kmsg.QuotasMatchTypeExact:
+			matches = name != nil && wanted.Match != nil && *name == *wanted.Match
+		case kmsg.QuotasMatchTypeDefault:
+			matches = has && name == nil // A default has no name.
+		default:
+			matches = has
+		}
+		if !matches {
 			return false
 		}
 	}
@@ -158,8 +164,8 @@ func alterQuotas(c *call, req *kmsg.AlterClientQuotasRequest, resp *kmsg.AlterCl
 	for i, w := range ValueWrites(req) {
 		err := cmp.Or(c.valuesError(state.Quotas), checkQuota(w))
 		resp.Entries[i].ErrorCode, resp.Entries[i].ErrorMessage = encodeError(err)
-		for _, change := range w.Changes {
-			if err == nil && !req.ValidateOnly {
+		if err == nil && !req.ValidateOnly {
+			for _, change := range w.Changes {
 				c.setValue(w.Entity, change.Name, change.Value)
 			}
 		}

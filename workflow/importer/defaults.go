@@ -95,22 +95,25 @@ func declaredValue(t *config.Topic, path string) cty.Value {
 func (im *importer) tallyOf(path string, edits map[string][]edit, added []*importedTopic) tally {
 	d := im.desired()
 	t := tally{current: declaredValue(&d.Defaults, path)}
-	// Lines says where a value is declared. If that is the line of the default, the value is inherited from there.
+	// A value comes from the unnamed defaults if it is declared on the same line as theirs.
+	defaultLine := d.Defaults.Lines[path]
 	canInherit := func(topic string) bool {
 		defaults, _ := d.DefaultsOf(topic)
-		isSetByNamedDefaults := defaults.Lines[path] != d.Defaults.Lines[path]
-		return slices.Contains(usualPaths, path) && !isSetByNamedDefaults
+		return slices.Contains(usualPaths, path) && defaults.Lines[path] == defaultLine
+	}
+	voteOf := func(topic string) cty.Value {
+		for _, e := range edits[topic] {
+			if e.path == path {
+				return e.value
+			}
+		}
+		return t.current
 	}
 	for _, topic := range d.Topics {
-		inherits := topic.Lines[path] == d.Defaults.Lines[path]
-		if !inherits && !canInherit(topic.Name) {
-			continue
+		inherits := topic.Lines[path] == defaultLine
+		if inherits || canInherit(topic.Name) {
+			t.votes = append(t.votes, voteOf(topic.Name))
 		}
-		vote := t.current
-		if i := slices.IndexFunc(edits[topic.Name], func(e edit) bool { return e.path == path }); i >= 0 {
-			vote = edits[topic.Name][i].value
-		}
-		t.votes = append(t.votes, vote)
 	}
 	for _, topic := range added {
 		isUnknown := path == minISRPath && wildcard.MatchAny(topic.ignored, state.MinISRConfig)

@@ -72,7 +72,7 @@ func (im *importer) topicDescriber() func(*state.Topic) *importedTopic {
 func (im *importer) topicDeclarations(d *config.Desired) (all []declaration) {
 	s := im.snapshot
 	for _, t := range d.Topics {
-		found := declaration{at: t.Source, keys: []string{"topic " + t.Name}, fit: unknownFit}
+		found := declaration{at: t.Source, keys: []string{"topic " + t.Name}}
 		_, isUnread := s.FindUnread(state.PartTopic, t.Name)
 		mayExistUnseen := isUnread || s.IsUnread(state.PartTopicList)
 		switch {
@@ -80,7 +80,9 @@ func (im *importer) topicDeclarations(d *config.Desired) (all []declaration) {
 			found.fit = unknownFit
 		case s.Topic(t.Name) != nil:
 			found.fit = fits
-		case !im.options.Update && !mayExistUnseen:
+		case im.options.Update, mayExistUnseen:
+			found.fit = unknownFit
+		default:
 			found.fit = doesNotFit
 		}
 		all = append(all, found)
@@ -205,9 +207,10 @@ func (t *importedTopic) attributes(d *config.Desired) map[string]cty.Value {
 		}
 	}
 	setUnlessDefault := func(path string, value cty.Value, isDefault bool) {
-		values[path] = value
 		if isDefault && !slices.Contains(ambiguous, path) {
 			delete(values, path)
+		} else {
+			values[path] = value
 		}
 	}
 	setUnlessDefault("partitions", number(t.partitions), t.partitions == defaults.Partitions)

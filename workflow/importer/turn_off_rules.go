@@ -27,31 +27,16 @@ import (
 func (im *importer) turnOffPlacement() {
 	d := im.desired()
 	describe := im.topicDescriber()
-	// The edits are grouped by block and keyed by path, because all topics of a for_each must get the same
-	// edits.
-	byBlock := map[diag.Source]map[string]edit{}
-	var blocksForUndeclared []*block
-	var losingRules []*config.Topic
 	conflicts := im.placementConflicts()
+	var declared []*config.Topic
+	var blocksForUndeclared []*block
 	for _, name := range slices.Sorted(maps.Keys(conflicts)) {
-		live, want := im.snapshot.Topic(name), d.Topic(name)
-		if live == nil {
+		if im.snapshot.Topic(name) == nil {
 			continue
 		}
-		switch {
+		switch want := d.Topic(name); {
 		case want != nil && im.selects(name):
-			if byBlock[want.Source] == nil {
-				byBlock[want.Source] = map[string]edit{}
-			}
-			for _, e := range placementEdits(want, describe(live).spread, conflicts[name]) {
-				if removesRule := e.value.IsNull(); removesRule {
-					losingRules = append(losingRules, want)
-				}
-				// If the topics of a block need different edits, a value wins over a null.
-				if earlier, exists := byBlock[want.Source][e.path]; !exists || earlier.value.IsNull() {
-					byBlock[want.Source][e.path] = e
-				}
-			}
+			declared = append(declared, want)
 		case want == nil && im.isAddingCluster():
 			rules, _ := d.UndeclaredRules(name)
 			if rules == nil {
@@ -65,6 +50,32 @@ func (im *importer) turnOffPlacement() {
 	if len(blocksForUndeclared) > 0 {
 		im.spareUndeclaredTopics(blocksForUndeclared)
 		return // If that has changed a file, the next round of the import edits the declared topics.
+	}
+	im.turnOffTopicRules(declared, func(t *config.Topic) []edit {
+		live := im.snapshot.Topic(t.Name)
+		return placementEdits(t, describe(live).spread, conflicts[t.Name])
+	})
+}
+
+// turnOffTopicRules makes each topic's edits in the block that declares it, and notes the topics that lose a rule.
+func (im *importer) turnOffTopicRules(topics []*config.Topic, editsOf func(*config.Topic) []edit) {
+	// The edits are grouped by block and keyed by path, because all topics of a for_each must get the same
+	// edits.
+	byBlock := map[diag.Source]map[string]edit{}
+	var losingRules []*config.Topic
+	for _, t := range topics {
+		if byBlock[t.Source] == nil {
+			byBlock[t.Source] = map[string]edit{}
+		}
+		for _, e := range editsOf(t) {
+			if removesRule := e.value.IsNull(); removesRule {
+				losingRules = append(losingRules, t)
+			}
+			// If the topics of a block need different edits, a value wins over a null.
+			if earlier, exists := byBlock[t.Source][e.path]; !exists || earlier.value.IsNull() {
+				byBlock[t.Source][e.path] = e
+			}
+		}
 	}
 	im.editTopics(func(t *config.Topic) []edit {
 		byPath := func(a, b edit) int { return strings.Compare(a.path, b.path) }

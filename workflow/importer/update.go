@@ -50,8 +50,8 @@ func (im *importer) editTopics(editsOf func(*config.Topic) []edit) {
 	for _, topics := range lists.GroupBy(d.Topics, func(t config.Topic) diag.Source { return t.Source }) {
 		b := im.blockAt(topics[0].Source)
 		first := byTopic[topics[0].Name]
-		needsOtherEdits := func(t config.Topic) bool { return !slices.EqualFunc(byTopic[t.Name], first, edit.equal) }
-		agree := !slices.ContainsFunc(topics, needsOtherEdits)
+		needsSameEdits := func(t config.Topic) bool { return slices.EqualFunc(byTopic[t.Name], first, edit.equal) }
+		agree := lists.All(topics, needsSameEdits)
 		allSelected := lists.All(topics, func(t config.Topic) bool { return im.selects(t.Name) })
 		switch {
 		case agree:

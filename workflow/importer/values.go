@@ -109,10 +109,10 @@ func (im *importer) valueBlocks() (added []newBlock) {
 		}
 		if kind.IsSingle && set.IsKnown() {
 			single := state.Entity{Block: kind.Block}
-			entities = nil
-			if !d.Cluster.Hosted || im.declaredBefore[single] {
-				entities = []state.Entity{single}
+			if d.Cluster.Hosted && !im.declaredBefore[single] {
+				continue
 			}
+			entities = []state.Entity{single}
 		}
 		for _, e := range entities {
 			hasBlock := d.ValueBlock(e) != nil
@@ -125,12 +125,12 @@ func (im *importer) valueBlocks() (added []newBlock) {
 			isInvalid := func(key string) bool { return !config.CanDeclareValue(e, key, live[key]) }
 			if slices.ContainsFunc(slices.Collect(maps.Keys(live)), isInvalid) {
 				im.warn(diag.Source{}, "Not imported: "+e.Words(), "No block can have its name or its values.")
-			} else {
-				file := strings.ReplaceAll(kind.Noun, " ", "-") + ".hcl"
-				write := func(body *hclwrite.Body) { writeValues(body, e, live) }
-				var noComments []string
-				added = append(added, im.ownBlock(file, kind.Block, e.Name, noComments, write))
+				continue
 			}
+			file := strings.ReplaceAll(kind.Noun, " ", "-") + ".hcl"
+			write := func(body *hclwrite.Body) { writeValues(body, e, live) }
+			var noComments []string
+			added = append(added, im.ownBlock(file, kind.Block, e.Name, noComments, write))
 		}
 	}
 	return added
@@ -147,9 +147,13 @@ func writeValues(body *hclwrite.Body, e state.Entity, values map[string]string) 
 	configs := map[string]cty.Value{}
 	for i := range kind.Keys {
 		key := &kind.Keys[i]
-		if value, isSet := values[key.Name]; isSet && kind.InConfig {
+		value, isSet := values[key.Name]
+		if !isSet {
+			continue
+		}
+		if kind.InConfig {
 			configs[key.Name] = valueLiteral(key, value)
-		} else if isSet {
+		} else {
 			body.SetAttributeValue(key.Name, valueLiteral(key, value))
 		}
 	}

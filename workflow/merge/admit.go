@@ -217,7 +217,7 @@ func (a *admission) admitAll(units []*unit) *plans.Plan {
 // admit adds as many candidates to the plan as it can. It tries all of them together first, and splits
 // them if that fails.
 func (a *admission) admit(candidates []*unit) {
-	outOfTries := slices.DeleteFunc(slices.Clone(candidates), a.hasTriesLeft)
+	outOfTries := lists.Filter(candidates, func(u *unit) bool { return !a.hasTriesLeft(u) })
 	const wholePlan plans.Address = ""
 	a.refuse(outOfTries, map[plans.Address]string{wholePlan: "too many other changes have errors"})
 	candidates = lists.Filter(candidates, a.hasTriesLeft)

@@ -57,16 +57,20 @@ func (m *Merge) Assess(options planner.Options) (open []Open, err error) {
 		if c.verdict == done || isPartOfCreation {
 			continue
 		}
-		last := recorded[c.Key]
-		if c.isFromThisRun { // The change was merged after the last job, so any record of it is outdated.
-			last = journal.OpenChange{Reason: fmt.Sprintf("no job has run since commit %.12s", m.Cursor.Commit)}
-		}
-		isBlocked := !awaitsBrokers[c.Key]
-		if c.conflict != "" {
+		var isBlocked bool
+		switch {
+		case c.conflict != "":
 			c.holdConflict()
-		} else if c.verdict == writes {
+			isBlocked = true
+		case c.verdict == writes:
+			last := recorded[c.Key]
+			if c.isFromThisRun { // The change was merged after the last job, so any record of it is outdated.
+				last = journal.OpenChange{Reason: fmt.Sprintf("no job has run since commit %.12s", m.Cursor.Commit)}
+			}
 			c.Reason = cmp.Or(planned.unfinished[c.Key], reasonToWaitForJob(last))
 			isBlocked = planned.blocked[c.Key] || last.Refused
+		default:
+			isBlocked = !awaitsBrokers[c.Key]
 		}
 		note := c.note(c.Cause, c.Reason, m.Live)
 		c.Reason = note.Reason

@@ -138,30 +138,29 @@ func Stopped(c journal.Cursor, reason string, failed ...apply.Left) journal.Curs
 // Postponed returns the cursor to save after a run that has applied its plan except for the given parts, which
 // gates have postponed. isReported is true if earlier jobs have reported all the changes that wait for these parts.
 func Postponed(c journal.Cursor, parts []apply.Left) (after journal.Cursor, isReported bool) {
-	after = withoutOpen(c)
-	after.Plan = c.Plan // `apply -resume` can still finish the plan.
-	var notPostponed journal.Cursor
-	hasUnreported := false
+	var postponed, others []journal.OpenChange
+	reportedEarlier := 0
 	for _, open := range c.Open {
 		i := slices.IndexFunc(parts, func(part apply.Left) bool { return canWaitFor(open, part) })
 		hasPostponedPart, hasUnfinishedRequests := i >= 0, len(open.Awaits) > 0
-		waits := hasPostponedPart || hasUnfinishedRequests
-		if !open.Started || !waits {
-			notPostponed.Open = append(notPostponed.Open, open)
+		waits := open.Started && (hasPostponedPart || hasUnfinishedRequests)
+		if !waits {
+			others = append(others, open)
 			continue
 		}
-		if wasReported := open.Postponed; !wasReported {
-			hasUnreported = true
+		if open.Postponed {
+			reportedEarlier++
 		}
 		open.Postponed = true
 		open.Reason = "its run has postponed it"
 		if hasPostponedPart {
 			open.Reason += ", because " + parts[i].Why
 		}
-		after.Open = append(after.Open, open)
+		postponed = append(postponed, open)
 	}
-	isReported = len(after.Open) > 0 && !hasUnreported
-	after.Open = append(after.Open, Done(notPostponed).Open...)
+	isReported = len(postponed) > 0 && reportedEarlier == len(postponed)
+	after = c // The cursor keeps its plan, which `apply -resume` can still finish.
+	after.Open = slices.Concat(postponed, Done(journal.Cursor{Open: others}).Open)
 	return after, isReported
 }
 

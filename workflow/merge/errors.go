@@ -27,10 +27,11 @@ func addressesWithErrors(p *plans.Plan) map[plans.Address]bool {
 
 // SharedErrors returns the errors that make a whole configuration unusable.
 func SharedErrors(l *config.Loaded) []diag.Diagnostic {
-	return slices.DeleteFunc(slices.Clone(l.Diagnostics), func(d diag.Diagnostic) bool {
-		affectsOnlyOnePart := IsIsolated(d) && l.Desired != nil
-		return !diag.IsError(d) || affectsOnlyOnePart
-	})
+	errs := lists.Filter(l.Diagnostics, diag.IsError)
+	if l.Desired == nil {
+		return errs // No part of the configuration is usable, so even isolated errors count.
+	}
+	return slices.DeleteFunc(errs, IsIsolated)
 }
 
 // ownErrors returns the head's errors in single teams, topics or principals that are blamed on the commits

@@ -49,11 +49,13 @@ func (m *Merge) recheck(held, pending []*change, head *declarations) {
 	for _, c := range held {
 		rejudged := *c // judge modifies the change, so it gets a copy.
 		rejudged.judge(head, m.Live)
-		c.verdict = conflicts // The change stays open, unless a case below or recheckRules closes it.
 		switch {
 		case head.source(c.Key, c.before) == nil: // Its declaration cannot be read, so it stays open.
+			c.verdict = conflicts
 		case c.Field == plans.FieldAbsent: // This is an absent_principal block.
-			if !keepsAccess(c.Key, head, covered, m.Live) {
+			if keepsAccess(c.Key, head, covered, m.Live) {
+				c.verdict = conflicts
+			} else {
 				c.verdict = done
 			}
 		case rejudged.verdict == done:
@@ -63,9 +65,13 @@ func (m *Merge) recheck(held, pending []*change, head *declarations) {
 		case c.revokes() && head.isACLOfAbsentPrincipal(c.Key): // The absent_principal block has a change of its own.
 			c.verdict = done
 		case !c.CanConflict(): // The key has no live value to compare with.
+			c.verdict = conflicts // recheckRules can still close the change.
 			rules = append(rules, c)
-		case c.Cause == journal.CauseConflict:
-			c.Reason = cmp.Or(rejudged.conflict, c.Reason)
+		default:
+			c.verdict = conflicts
+			if c.Cause == journal.CauseConflict {
+				c.Reason = cmp.Or(rejudged.conflict, c.Reason)
+			}
 		}
 	}
 	m.recheckRules(rules, head)

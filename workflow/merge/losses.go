@@ -53,7 +53,9 @@ func writtenLimits(changes []*change) [][]*change {
 func refuseUnexpectedLosses(changes []*change, base, head *declarations, live *state.Snapshot) {
 	isNewBlock := map[plans.Address]bool{}
 	for _, c := range changes {
-		isNewBlock[c.Address] = isNewBlock[c.Address] || c.Field == plans.FieldExists
+		if c.Field == plans.FieldExists {
+			isNewBlock[c.Address] = true
+		}
 	}
 	inheritance := state.NewInheritance(live)
 	for _, limits := range writtenLimits(changes) {

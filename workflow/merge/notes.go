@@ -131,18 +131,19 @@ func droppedNotes(keys []plans.Key) Notes {
 // the whole configuration. If the argument all is false, it adds only the undeclared ACLs of the principals
 // that p changes.
 func (n *Notes) AddDrift(p, drift *plans.Plan, all bool) {
-	noted := map[plans.Key]bool{}
+	lastLabel := map[plans.Key]Label{}
 	for _, note := range *n {
-		noted[note.Key] = note.Label != Dropped // The key of a dropped change can still get a note about drift.
+		lastLabel[note.Key] = note.Label
 	}
 	for e := range drift.Edits() {
 		note := Note{Key: e.Key, Label: Drift, Reason: e.DescribeDifference(e.Own())}
 		isUndeclaredACL := e.ACL != nil && e.After == plans.Absent
 		isPartOfCreation := e.Change != nil && e.Change.Action == plans.Create && e.Field != plans.FieldExists
 		isWanted := all || (isUndeclaredACL && p.Scope.Has(e.Address))
-		switch {
-		case p.Scope.Covers(&e), !isWanted:
+		if p.Scope.Covers(&e) || !isWanted {
 			continue
+		}
+		switch {
 		case isUndeclaredACL:
 			note.Reason = "no merge has declared it, so only a plain apply revokes it"
 		case isPartOfCreation:
@@ -150,8 +151,9 @@ func (n *Notes) AddDrift(p, drift *plans.Plan, all bool) {
 		case e.Assignment != nil || e.LogDirMove != nil:
 			note.Item, note.Reason = "", "some are not placed as declared"
 		}
-		if !noted[note.Key] {
-			noted[note.Key] = true
+		// The key of a dropped change can still get a note about drift.
+		if label, hasNote := lastLabel[note.Key]; !hasNote || label == Dropped {
+			lastLabel[note.Key] = Drift
 			*n = append(*n, note)
 		}
 	}

@@ -163,15 +163,7 @@ func (r *reviewer) listKeys(changes []*change) {
 func (r *reviewer) isListed(c *change, addsOrRemovesBlock, loses bool) bool {
 	switch {
 	case c.Field == plans.FieldConsent:
-		// Consent is an attribute such as allow_data_loss. It usually comes with a change that has a line already: a
-		// new block, or a config that deletes records.
-		comesWithLosingConfig := c.Item == allowDataLoss && len(r.losses[c.Address]) > 0
-		comesWithOtherLine := addsOrRemovesBlock || comesWithLosingConfig
-		// In two cases, the other lines may not show the loss:
-		//   - allow_data_loss lets the pending changes of earlier merges go ahead. Those have no line.
-		//   - The block's old declaration is unknown, so the block itself may have no line.
-		isOnlySignOfLoss := loses && (c.Item == allowDataLoss || c.oldVersion == nil)
-		return !comesWithOtherLine || isOnlySignOfLoss
+		return r.isConsentListed(c, addsOrRemovesBlock, loses)
 	case c.isUnexpectedLoss, c.isHarmfulAdoption:
 		return true
 	case c.revokes() && r.head.implies(c.acl()):
@@ -184,6 +176,21 @@ func (r *reviewer) isListed(c *change, addsOrRemovesBlock, loses bool) bool {
 		// The block's line stands for its settings, except for those that change a topic which already exists.
 		isEmptyRule := c.target.own == "{}"
 		return c.verdict == writes && !r.lacksTopic(c) && !isEmptyRule
+	}
+	return true
+}
+
+// isConsentListed is isListed for an attribute that gives consent, such as allow_data_loss.
+func (r *reviewer) isConsentListed(c *change, addsOrRemovesBlock, loses bool) bool {
+	switch {
+	case loses && c.Item == allowDataLoss:
+		return true // The consent lets the pending changes of earlier merges go ahead, and those have no line.
+	case loses && c.oldVersion == nil:
+		return true // The block's old declaration is unknown, so the block itself may have no line.
+	case addsOrRemovesBlock:
+		return false // The block's line stands for the consent.
+	case c.Item == allowDataLoss && len(r.losses[c.Address]) > 0:
+		return false // The config that deletes records already has a line.
 	}
 	return true
 }

@@ -17,14 +17,14 @@ import (
 // checkPolicies adds the failures that the head has and the base does not, with the severity of their policy.
 func (r *reviewer) checkPolicies() {
 	checks := r.changedPolicyChecks()
-	after := planner.FailuresAsDeclared(&r.head.Desired, r.live, checks)
-	failing := lists.Filter(checks, func(check planner.PolicyCheck) bool { return len(after[check]) > 0 })
-	before := planner.FailuresAsDeclared(&r.base.Desired, r.live, failing)
+	inHead := planner.FailuresAsDeclared(&r.head.Desired, r.live, checks)
+	failing := lists.Filter(checks, func(check planner.PolicyCheck) bool { return len(inHead[check]) > 0 })
+	inBase := planner.FailuresAsDeclared(&r.base.Desired, r.live, failing)
 	var added []diag.Diagnostic
 	for _, check := range failing {
-		becomesError := diag.HasErrors(after[check]) && !diag.HasErrors(before[check])
-		if len(before[check]) == 0 || becomesError {
-			added = append(added, after[check]...)
+		becomesError := diag.HasErrors(inHead[check]) && !diag.HasErrors(inBase[check])
+		if len(inBase[check]) == 0 || becomesError {
+			added = append(added, inHead[check]...)
 		}
 	}
 	// The plan can have the same failures, perhaps only as warnings.

@@ -183,30 +183,41 @@ const mergeAgain = "If it is still needed, merge it again"
 // withdrawn returns a note if a step was never applied, and its declaration was removed. An example is an
 // absent_principal block that was cleaned up too early. Otherwise it returns the zero Note.
 func (s *Skipped) withdrawn(key plans.Key, covered map[plans.Key]bool, live *state.Snapshot) Note {
-	steps := s.steps[key]
-	isStillDeclared := s.last.value(key).isDeclared()
-	for _, st := range slices.Backward(steps) {
-		isDeletion := key.Field == plans.FieldExists && st.after.own == plans.Absent
-		isDeletionUndone := isDeletion && s.last.value(key).own != plans.Absent
-		isWithdrawn := st.after.isDeclared() && (!isStillDeclared || isDeletionUndone)
-		if !isWithdrawn {
+	st, found := s.lastWithdrawnStep(key)
+	if !found || !st.isOutstanding(key, s.last, covered, live) {
+		return Note{}
+	}
+	isAbsentPrincipal := key.Field == plans.FieldAbsent
+	isRemoval := st.isDeletion(key) || isAbsentPrincipal
+	declares := "changes it"
+	if isRemoval {
+		declares = "declares it absent"
+	}
+	reason := fmt.Sprintf("commit %.12s %s, and was undone before a job applied it", st.commit, declares)
+	// Only a missed removal fails the job, and only if the head does not declare the key again.
+	failsJob := isRemoval && !s.last.value(key).isDeclared()
+	return Note{Key: key, Own: failsJob, Reason: reason + ". " + mergeAgain}
+}
+
+// lastWithdrawnStep returns the latest step of a key whose declaration the head has removed, or whose deletion the
+// head has undone.
+func (s *Skipped) lastWithdrawnStep(key plans.Key) (step, bool) {
+	inHead := s.last.value(key)
+	for _, st := range slices.Backward(s.steps[key]) {
+		if !st.after.isDeclared() {
 			continue
 		}
-		if !st.isOutstanding(key, s.last, covered, live) {
-			break
+		isDeletionUndone := st.isDeletion(key) && inHead.own != plans.Absent
+		if !inHead.isDeclared() || isDeletionUndone {
+			return st, true
 		}
-		isAbsentPrincipal := key.Field == plans.FieldAbsent
-		isRemoval := isDeletion || isAbsentPrincipal
-		declares := "changes it"
-		if isRemoval {
-			declares = "declares it absent"
-		}
-		reason := fmt.Sprintf("commit %.12s %s, and was undone before a job applied it", st.commit, declares)
-		// Only a missed removal fails the job, and only if the head does not declare the key again.
-		failsJob := isRemoval && !isStillDeclared
-		return Note{Key: key, Own: failsJob, Reason: reason + ". " + mergeAgain}
 	}
-	return Note{}
+	return step{}, false
+}
+
+// isDeletion reports whether the step declares that the topic of a key must not exist.
+func (st step) isDeletion(key plans.Key) bool {
+	return key.Field == plans.FieldExists && st.after.own == plans.Absent
 }
 
 // judged returns the step as a change that can overwrite any live value, with its verdict.

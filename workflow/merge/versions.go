@@ -276,10 +276,10 @@ func (c *combination) addTeams() {
 	c.Teams = slices.Clone(c.Teams)
 	for i := range c.Teams {
 		team := &c.Teams[i]
+		if !team.Broken {
+			continue
+		}
 		for _, v := range c.versions[1:] {
-			if !team.Broken {
-				break
-			}
 			for _, earlier := range v.Desired.Teams {
 				if !earlier.Broken && isRelated(&earlier, team) {
 					c.use(v, earlier.Name)
@@ -288,6 +288,7 @@ func (c *combination) addTeams() {
 			if v.canReadTeam(team) {
 				team.Broken = false
 				c.use(v, topFolder) // This keeps v in use even if it has no related team.
+				break
 			}
 		}
 	}

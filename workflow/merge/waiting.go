@@ -70,7 +70,7 @@ func (v *Version) mentions(g config.Grantee) bool {
 	})
 }
 
-// closeWithoutOldValue drops the changes whose old declaration has errors in every version. Without the old
+// closeWithoutOldValue refuses or drops the changes whose old declaration has errors in every version. Without the old
 // value, a difference from the cluster could also be a fix by hand. Changes of a topic that does not exist
 // yet are kept, since there is nothing to overwrite.
 func closeWithoutOldValue(changes []*change, live *state.Snapshot) {

@@ -129,23 +129,13 @@ func (w *work) addBalance(e *plans.Edit) {
 // change expects in the cluster, because a run can be killed after the write and before recording it.
 func (c *change) start(w *work, head *declarations) {
 	c.Reason = w.unfinished[c.Key]
-	staysUnfinished := c.Reason != ""
-	c.Awaits = w.requests[c.Key]
-	if staysUnfinished && c.Field == plans.FieldReplicationFactor {
-		// A partition whose replication factor must wait can still move for another reason. That move must
-		// not count as completing the change.
-		reachesTarget := func(r journal.Request) bool { return plans.Number(w.factorAfter[r]) == c.target.own }
-		c.Awaits = lists.Filter(c.Awaits, reachesTarget)
-	}
-	if c.Awaits == nil { // A new topic gets all of its values from the request that creates it.
-		c.Awaits = w.requests[plans.Key{Address: c.Address, Field: plans.FieldExists}]
-	}
+	willFinish := c.Reason == ""
+	c.Awaits = w.requestsFor(c)
 	// The keys of brokers and of the balance have no requests, so only their edits show that the plan works on them.
 	isTopicKey := topicOf(c.Key) != ""
 	hasWorkInPlan := len(c.Awaits) > 0 || (!isTopicKey && w.causesEdits[c.Address])
-	isWhollyLeftOut := staysUnfinished && !hasWorkInPlan
-	c.Started = !isWhollyLeftOut
-	c.Partial = staysUnfinished || c.conflict != "" // The partitions that conflict keep the change open.
+	c.Started = willFinish || hasWorkInPlan
+	c.Partial = !willFinish || c.conflict != "" // The partitions that conflict keep the change open.
 	c.Copying = c.Copying || (w.copying[c.Address] && c.canCopy(head))
 	if c.Key == plans.BalanceKey {
 		c.Copies = w.balance
@@ -157,6 +147,21 @@ func (c *change) start(w *work, head *declarations) {
 	if c.CanConflict() && !c.expects(target) {
 		c.Expected = append(slices.Clip(c.Expected), target)
 	}
+}
+
+// requestsFor returns the requests of the plan that apply a change.
+func (w *work) requestsFor(c *change) []journal.Request {
+	requests := w.requests[c.Key]
+	if c.Field == plans.FieldReplicationFactor && w.unfinished[c.Key] != "" {
+		// A partition whose replication factor must wait can still move for another reason. That move must
+		// not count as completing the change.
+		reachesTarget := func(r journal.Request) bool { return plans.Number(w.factorAfter[r]) == c.target.own }
+		requests = lists.Filter(requests, reachesTarget)
+	}
+	if requests == nil { // A new topic gets all of its values from the request that creates it.
+		return w.requests[plans.Key{Address: c.Address, Field: plans.FieldExists}]
+	}
+	return requests
 }
 
 // canCopy reports whether a change of this kind can be the cause of copies. Rules for leaders cause copies

@@ -88,7 +88,7 @@ func (m *Monitor) MeasureBaseline(ctx context.Context, cluster *state.Snapshot, 
 		if isDone || errors.Is(err, ErrNoFollowers) {
 			break
 		}
-		if err := m.clock.Sleep(ctx, probeEvery); err != nil {
+		if m.clock.Sleep(ctx, probeEvery) != nil {
 			break
 		}
 	}

@@ -88,7 +88,7 @@ func (c *candidates) add(at position, isBusy bool) {
 	}
 }
 
-// showsDelay reports whether a partition has followers, and all of them are in sync. Other partitions
+// showsDelay reports whether a partition has followers, and an ISR of its full size. Other partitions
 // could mislead: below the min ISR, the high watermark can stand still even without any copy (KIP-966).
 func showsDelay(p *state.Partition) bool {
 	oldReplicas := len(p.Replicas) - len(p.Adding) // The replicas that a move adds need not be in sync.

@@ -72,24 +72,29 @@ func (k *Cordon) value(t *step.Task) (value *string, known bool) {
 	namesPaths := own != nil && *own != "" && *own != allLogDirs
 	hasSeveralDirs := len(k.disks.Dirs[*t.Step.Broker]) > 1
 	hasList := namesPaths && hasSeveralDirs // The path of a broker's only log dir means the same as "*".
-	before := k.session.Recorded.Cordons[*t.Step.Broker]
-	if *t.Step.Cordon {
-		if !hasList {
-			return new(allLogDirs), true
-		}
+	switch {
+	case *t.Step.Cordon && hasList:
 		extended := append([]string{*own}, k.uncordoned(t, *own)...)
 		return new(strings.Join(extended, ",")), true
+	case *t.Step.Cordon:
+		return new(allLogDirs), true
+	case hasList:
+		return k.listBeforeDrain(t, *own)
 	}
-	// The task is an uncordon.
-	switch {
-	case !hasList:
-		return nil, true
-	case strings.HasPrefix(*own, before+","): // A drain has appended to the list that the journal remembers.
-		return &before, true
+	return nil, true
+}
+
+// listBeforeDrain returns a list of cordoned log dirs without those that a drain has added. If they are unknown,
+// it returns the current list and false.
+func (k *Cordon) listBeforeDrain(t *step.Task, current string) (list *string, known bool) {
+	recorded := k.session.Recorded.Cordons[*t.Step.Broker]
+	if strings.HasPrefix(current, recorded+",") {
+		return &recorded, true
 	}
-	// A drain lists all log dirs. A shorter list is somebody else's, and stays as it is.
-	isPartialList := len(k.uncordoned(t, *own)) > 0
-	return own, isPartialList
+	if len(k.uncordoned(t, current)) > 0 {
+		return &current, true // A drain lists all log dirs, so this shorter list is somebody else's.
+	}
+	return &current, false
 }
 
 // Admit records in the journal the lists of cordoned log dirs that the tasks are about to extend, so that

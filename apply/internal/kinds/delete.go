@@ -61,7 +61,7 @@ func (*DeleteTopic) Destroys(*plans.Step) bool { return true }
 // Unconsented returns why the plan's consent does not cover deleting the live topic, or "" if it does.
 func (k *DeleteTopic) Unconsented(s *plans.Step, live *state.Snapshot) string {
 	if k.job.Plan.Hosted() {
-		live = live.Hosted() // If such a cluster denies reading its log dirs, it counts as offering no sizes.
+		live = live.Hosted() // If a hosted cluster denies reading its log dirs, it counts as offering no sizes.
 	}
 	if why := k.whyNotDeletable(s, live); why != "" {
 		return "not deleted, because " + why

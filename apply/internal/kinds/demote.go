@@ -136,14 +136,16 @@ func (k *Demote) Admit(ready []*step.Task) ([]*step.Task, error) {
 	if mustWait, err := k.cordons.lift(k.brokersToSubmit(ready)); mustWait || err != nil {
 		return nil, err
 	}
-	// Demotions come before handovers.
+	demotions := lists.Filter(ready, k.IsUrgent)
 	handovers := lists.Filter(ready, k.isHandover)
-	demotions := slices.DeleteFunc(ready, k.isHandover)
-	ready = append(demotions, handovers...)
-	return lists.Filter(ready, func(t *step.Task) bool {
+	var admitted []*step.Task
+	for _, t := range slices.Concat(demotions, handovers) {
 		isAlreadyCounted := t.Retries > 0 // The first attempt has counted against the limit.
-		return isAlreadyCounted || k.leaderChanges.TryElection(t.Partition(), k.session.View.At)
-	}), nil
+		if isAlreadyCounted || k.leaderChanges.TryElection(t.Partition(), k.session.View.At) {
+			admitted = append(admitted, t)
+		}
+	}
+	return admitted, nil
 }
 
 // needsReorder reports whether an election alone would not complete a task.

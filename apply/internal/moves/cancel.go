@@ -183,8 +183,11 @@ func (c *cancellation) send(stage cancelStage, moves []plans.Move) error {
 		case session.OutcomeOf(answer) != session.Rejected: // Kafka has carried out the request, or may have.
 			c.showsBy[m.Key()] = c.session.Clock.Now().Add(settings.ResendAfter(answer))
 			if answer == nil {
-				// An accepted cancel can set the mark, and an accepted reorder clears it.
-				c.needsReorder[m.Key()] = stage == sendCancel && changesOrder(c.session.View.Partition(m.Key()), m)
+				if stage == sendCancel && changesOrder(c.session.View.Partition(m.Key()), m) {
+					c.needsReorder[m.Key()] = true
+				} else {
+					delete(c.needsReorder, m.Key())
+				}
 			}
 		case errors.Is(answer, kerr.NoReassignmentInProgress), errors.Is(answer, kerr.UnknownTopicOrPartition):
 			// The move is over. The next round shows how it ended.

@@ -95,25 +95,36 @@ func (u rateUses) add(key temporary.Key, keepsRate bool) {
 // addOwn notes that one of the run's own copies uses a rate.
 func (u rateUses) addOwn(key temporary.Key) { u.add(key, false) }
 
+// earlierRate returns the rate that the copies of earlier runs had when the command started.
+func (t *throttles) earlierRate(key temporary.Key) (rate int64, known bool) {
+	if recorded, ok := t.earlier[key]; ok {
+		return recorded, true
+	}
+	// The earlier run has recorded nothing if the broker already had the right rate.
+	return initialOverride(t.job, key)
+}
+
 // keepEarlierRates resets each wanted rate that only the copies of earlier runs still use. The rate gets its earlier
 // value, or a lower one if this run had to cut the rate because of the write delay.
 func (t *throttles) keepEarlierRates(wanted temporary.Wanted, uses rateUses) {
 	for key, use := range uses {
-		rate, known := t.earlier[key]
-		if !known { // The earlier run has recorded nothing if the broker already had the right rate.
-			rate, known = initialOverride(t.job, key)
+		if !use.kept {
+			continue
 		}
-		if !use.kept || !known {
+		rate, known := t.earlierRate(key)
+		if !known {
 			continue
 		}
 		if use.own {
 			t.afterCut[key] = t.rates.AfterCut(key) // A cut still applies after this run's copies have ended.
-			if !t.session.Stopping {
-				continue // The earlier copies share this run's rate.
-			}
-			if isLeftByPause(t.session, t.job, key) {
-				continue // The rate of a pause must not come back.
-			}
+		}
+		switch {
+		case !use.own: // Only the earlier copies use the rate.
+		case !t.session.Stopping:
+			continue // The earlier copies share this run's rate.
+		case isLeftByPause(t.session, t.job, key):
+			continue // The rate of a pause must not come back.
+		default:
 			// Both runs' copies continue unwatched, so the lower of the two rates stays in place.
 			rate = min(rate, int64(topicconfig.IntValue(wanted[key].Value)))
 		}

@@ -354,10 +354,16 @@ func (k *MoveLogDir) Admit(ready []*step.Task) (start []*step.Task, err error) {
 		id := m.replica.Broker
 		to := k.disks.Dir(id, t.DirMove.To)
 		k.markIfTooLong(m, queued[id])
-		lacksSpace[to] = lacksSpace[to] || !k.disks.Fits(to, m.size)
+		if lacksSpace[to] {
+			continue
+		}
+		if !k.disks.Fits(to, m.size) {
+			lacksSpace[to] = true
+			continue
+		}
 		isBatchFull := len(inFlight)+len(start) >= k.job.Limits.MaxBatchPartitions
 		isBrokerBusy := queued[id] >= fullQueue
-		if t.Turn == step.TooLong || lacksSpace[to] || isBatchFull || isBrokerBusy {
+		if t.Turn == step.TooLong || isBatchFull || isBrokerBusy {
 			continue
 		}
 		k.prepareThrottle(id)
@@ -438,8 +444,8 @@ func (k *MoveLogDir) whyUnsafe(m *dirMove) string {
 // move is throttled to almost nothing, and the run stops waiting for it.
 func (k *MoveLogDir) CancelUnsafe() (tried bool, err error) {
 	for _, m := range k.moves {
-		canCancel := k.isOwnInFlight(m) && m.cancelRefused == nil
-		if !canCancel || !k.brokers[m.replica.Broker].answered {
+		canCancel := k.isOwnInFlight(m) && m.cancelRefused == nil && k.brokers[m.replica.Broker].answered
+		if !canCancel {
 			continue
 		}
 		why := k.whyUnsafe(m)
@@ -527,10 +533,12 @@ func (k *MoveLogDir) wantRates(wanted temporary.Wanted) {
 			uses.addOwn(key) // Moves of earlier runs get this run's rate too, because this move waits for them.
 		}
 		isAboutToStart := willStart && k.brokers[id].needsThrottle
+		if isAboutToStart {
+			hasMoveToStart[id] = true
+		}
 		runsUnpaused := k.isOwnInFlight(m) && k.session.Pause == nil
 		if isAboutToStart || runsUnpaused {
 			writeRates[id] += m.writeRate
-			hasMoveToStart[id] = hasMoveToStart[id] || isAboutToStart
 			keepsEarlierRate := m.Unrelated // The move is outside -target.
 			uses.add(key, keepsEarlierRate)
 		}

@@ -202,7 +202,9 @@ func (p *pacer) pace() throttle.Pace {
 		if m.Status == step.Pending {
 			blocker = cmp.Or(blocker, m.Blocker)
 			awaitsGate, awaitsTask := m.Blocker != nil, m.Blocked()
-			anyReady = anyReady || (!awaitsGate && !awaitsTask)
+			if !awaitsGate && !awaitsTask {
+				anyReady = true
+			}
 		}
 		if m.Status == step.Submitted && m.fallsBehind() {
 			pace.Behind = append(pace.Behind, m.Partition())

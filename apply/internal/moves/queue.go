@@ -69,14 +69,14 @@ func (q *queue) setAside(candidates, chosen []*move) {
 		isInMiddle := i >= keptFirst && i < len(candidates)-keptLast
 		wasSent := m.Ours
 		isUntouched := m.Turn == step.Next && !wasSent && !isChosen[m]
-		isFar := isInMiddle && isUntouched
+		isKeptForReceiver := false
 		for _, id := range m.receivers {
 			queued[id]++
 			if queued[id] <= keptPerReceiver {
-				isFar = false
+				isKeptForReceiver = true
 			}
 		}
-		if isFar {
+		if isInMiddle && isUntouched && !isKeptForReceiver {
 			m.Turn = step.FarBack
 			q.back = append(q.back, m)
 			q.isInBack[m] = true

@@ -44,7 +44,8 @@ type Reassign struct {
 	byTask map[*step.Task]*move
 	// adopted lists the tasks whose moves were found already in progress, until Ended has reported them.
 	adopted []*step.Task
-	// intoFailedDir marks the moves that are known to copy into a failed log dir, so that each gets only one warning.
+	// intoFailedDir marks the moves that are known to copy into a failed log dir. For that failure, each gets only
+	// one warning and one try to cancel it.
 	intoFailedDir map[*move]bool
 	// outage has the result of findOutage, until the run has reported that these partitions accept writes.
 	outage []state.TopicPartition
@@ -409,11 +410,19 @@ func (k *Reassign) Admit(ready []*step.Task) ([]*step.Task, error) {
 // were chosen in an earlier round, and are waiting for their throttle, go before others of the same urgency.
 func (k *Reassign) candidatesInOrder(ready []*step.Task) []*move {
 	isReady := lists.Set(ready)
-	candidates := lists.Filter(k.queue.front, func(m *move) bool { return isReady[m.Task] && m.Turn == step.Next })
-	wasChosen := func(m *move) bool { return k.throttles.next[m] }
-	chosenEarlier := lists.Filter(candidates, wasChosen)
-	others := slices.DeleteFunc(candidates, wasChosen)
-	candidates = slices.Concat(chosenEarlier, others)
+	var chosenEarlier []*move
+	others := make([]*move, 0, len(ready))
+	for _, m := range k.queue.front {
+		if !isReady[m.Task] || m.Turn != step.Next {
+			continue
+		}
+		if k.throttles.next[m] {
+			chosenEarlier = append(chosenEarlier, m)
+		} else {
+			others = append(others, m)
+		}
+	}
+	candidates := slices.Concat(chosenEarlier, others)
 	slices.SortStableFunc(candidates, mostUrgentFirst)
 	return candidates
 }

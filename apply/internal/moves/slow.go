@@ -192,7 +192,12 @@ func (w *slower) foreignFollowers() map[state.BrokerID]bool {
 		isListed := lists.Set(listEntries(*prior))
 		for _, p := range t.Partitions {
 			for _, id := range p.Replicas {
-				w.foreign[id] = w.foreign[id] || isListed["*"] || isListed[listEntry(p.ID, id)]
+				if w.foreign[id] {
+					continue
+				}
+				if isListed["*"] || isListed[listEntry(p.ID, id)] {
+					w.foreign[id] = true
+				}
 			}
 		}
 	}

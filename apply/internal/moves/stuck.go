@@ -58,8 +58,7 @@ func (k *Reassign) awaitsStuckMove(m *move) bool {
 	if p == nil || len(p.Adding) == 0 {
 		return false
 	}
-	isForeignMoveRunning := !k.session.View.Ending[m.Partition()] && !k.session.OwnsMove(m.Partition())
-	if !isForeignMoveRunning {
+	if k.session.View.Ending[m.Partition()] || k.session.OwnsMove(m.Partition()) {
 		return false
 	}
 	isLost := func(id state.BrokerID) bool { return k.health.IsLost(p, id) }

@@ -127,14 +127,9 @@ func (t *throttles) applies(m *move) bool {
 // are in sync.
 func (t *throttles) copyOf(m *move) *throttle.Copy {
 	p := t.session.View.Partition(m.Partition())
-	added := m.receivers
-	if m.Status == step.Submitted && (t.session.OwnsMove(m.Partition()) || m.replacement == plans.Retarget) {
-		// A new replica that a retarget has dropped keeps copying until the move ends.
-		added = state.Union(slices.Clone(added), p.Adding...)
-	}
-	receivers := state.Without(added, p.ISR)
-	if m.replacement == plans.CancelFirst && m.Status == step.Pending {
-		receivers = m.receivers // The cancel also drops the new replicas that are in sync.
+	receivers := t.remainingReceivers(m, p)
+	if len(receivers) == 0 {
+		return nil
 	}
 	liveOthers := t.session.View.Live(state.Without(p.Replicas, receivers))
 	c := &throttle.Copy{
@@ -147,14 +142,24 @@ func (t *throttles) copyOf(m *move) *throttle.Copy {
 		Pending:        m.Status == step.Pending,
 		Lagging:        len(state.Without(t.session.View.CatchingUp(p), m.receivers)) > 0,
 	}
-	if len(c.Receivers) == 0 {
-		return nil
-	}
 	if c.Leader != state.NoLeader {
 		c.Sources = state.Union(slices.Clone(m.sources), c.Leader)
 	}
 	c.Stalled = lists.Filter(c.Receivers, func(id state.BrokerID) bool { return m.stalled() || !t.session.View.Alive[id] })
 	return c
+}
+
+// remainingReceivers returns the brokers that must still copy the partition of a move.
+func (t *throttles) remainingReceivers(m *move, p *state.Partition) []state.BrokerID {
+	if m.Status == step.Pending && m.replacement == plans.CancelFirst {
+		return m.receivers // Cancelling the earlier move also drops the new replicas that are in sync.
+	}
+	added := m.receivers
+	if m.Status == step.Submitted && (t.session.OwnsMove(m.Partition()) || m.replacement == plans.Retarget) {
+		// A new replica that a retarget has dropped keeps copying until the move ends.
+		added = state.Union(slices.Clone(added), p.Adding...)
+	}
+	return state.Without(added, p.ISR)
 }
 
 // prepare puts the chosen moves into t.next. Moves that were chosen earlier stay there if they are still

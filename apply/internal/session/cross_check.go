@@ -19,24 +19,33 @@ const maxCrossCheckTopics = 500
 // have lost contact with the controller, or the ISRs may have changed during a slow request.
 func ConfirmedByOthers[T any](s *Session, items []T, topicOf func(T) string) []T {
 	topics := lists.Filter(lists.Map(items, topicOf), func(name string) bool { return s.View.Topic(name) != nil })
-	unconfirmed := lists.Set(topics)
+	confirmed := confirmedTopics(s, topics)
+	return lists.Filter(items, func(item T) bool {
+		name := topicOf(item)
+		return confirmed[name] || s.View.Topic(name) == nil
+	})
+}
+
+// confirmedTopics returns the topics whose ISRs two brokers confirm. It returns none if any request fails.
+func confirmedTopics(s *Session, topics []string) map[string]bool {
+	confirmed := map[string]bool{}
 	for chunk := range slices.Chunk(lists.SortedUnique(topics), maxCrossCheckTopics) {
 		answers := s.Cluster.MetadataFromTwo(s.ReadCtx, s.View.LiveBrokers(), chunk)
 		if len(answers) == 0 {
 			slog.Debug("two brokers do not confirm the ISRs", "answers", 0)
 			// The failed request may have taken long, so the answers about earlier chunks are stale too.
-			unconfirmed = lists.Set(topics)
-			break
+			return nil
 		}
 		for _, name := range chunk {
 			contradicts := func(answer *state.Snapshot) bool { return contradictsISRs(s.View.Topic(name), answer.Topic(name)) }
-			unconfirmed[name] = slices.ContainsFunc(answers, contradicts)
-			if unconfirmed[name] {
+			if slices.ContainsFunc(answers, contradicts) {
 				slog.Debug("two brokers do not confirm the ISRs", "topic", name)
+				continue
 			}
+			confirmed[name] = true
 		}
 	}
-	return lists.Filter(items, func(item T) bool { return !unconfirmed[topicOf(item)] })
+	return confirmed
 }
 
 // contradictsISRs reports whether a broker's answer about a topic contradicts the view. It does so if a

@@ -129,7 +129,7 @@ func (s *Session) StopReason() error {
 		s.interrupt()
 	default:
 	}
-	if isInterrupted := s.ReadCtx.Err() != nil; !isInterrupted {
+	if s.ReadCtx.Err() == nil {
 		return nil
 	}
 	if by := s.PreemptedBy(); by != nil {
@@ -164,7 +164,7 @@ func (s *Session) LimitTo(maxDuration time.Duration, work func() error) error {
 // its temporary settings. Call the returned function afterwards.
 // A request that is still unanswered at the end can reach Kafka after the process has exited.
 func (s *Session) AllowCleanUp() (done func()) {
-	if isInterrupted := s.ReadCtx.Err() != nil; !isInterrupted {
+	if s.ReadCtx.Err() == nil {
 		return func() {}
 	}
 	ctx, cancel := context.WithTimeout(s.Ctx, writeGrace)

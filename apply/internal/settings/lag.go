@@ -70,7 +70,7 @@ func (s *Settings) resendUnlessRemoved(v *wantedValue, record *temporary.Setting
 		return
 	}
 	now := s.session.Clock.Now()
-	// A broker never goes back to older metadata. If one has shown ballast's value before, the value was removed since.
+	// A broker never goes back to older metadata. If one has already shown ballast's value, the value was removed since.
 	// But that removal can be an earlier restore by ballast itself, which the broker shows late.
 	hadShownValue := state.Overlap(v.reading.Brokers, v.witnesses)
 	mayShowOwnRestore := now.Before(v.restoreShowsBy)

@@ -405,15 +405,17 @@ func (s *Settings) compare(verify bool) ([]decision, error) {
 		s.resendUnlessRemoved(v, record)
 		v.attempt.InTransit = s.session.Clock.Now().Before(v.resendAt)
 		action, next := s.decide(key, v, record)
-		switch {
-		case action == temporary.InPlace:
+		switch action {
+		case temporary.Wait:
+			continue
+		case temporary.InPlace:
 			v.noteConfirmed(shown[key].Brokers)
 			delete(s.unshown, key)
 			if v.announce {
 				v.announce = false
 				confirmed = append(confirmed, s.session.Recorded.Settings[key])
 			}
-		case action != temporary.Wait:
+		default:
 			v.shownBy = nil
 			if isChangedByOthers := action != temporary.Write; isChangedByOthers {
 				v.lost = true
@@ -490,39 +492,54 @@ func (s *Settings) write(values []temporary.Setting) error {
 		return err
 	}
 	for i, value := range values {
-		v := s.inUse[value.Key]
-		s.ours.Add(value)
-		v.announce = !value.IsMinISR()
-		s.Written = s.session.Clock.Now()
-		v.resendAt = s.Written.Add(ResendAfter(errs[i]))
-		if errs[i] == nil && !v.lost {
-			s.noteLatest(value.Key, v)
-			v.noteAccepted(value.Key, s.Written, s.dropPatience())
-		}
-		// Copies are running without this throttle. Retry soon, because it can be removed again before it
-		// becomes visible.
-		if v.lost {
-			v.resendAt = s.Written.Add(releaseEvery)
-		}
+		s.noteWritten(value, errs[i])
 		isRejected := session.OutcomeOf(errs[i]) == session.Rejected
 		isTopicMissing := errors.Is(errs[i], kerr.UnknownTopicOrPartition)
-		if !isRejected || isTopicMissing {
-			continue
+		if isRejected && !isTopicMissing {
+			if err := s.blockMovesThatNeed(value, errs[i]); err != nil {
+				return err
+			}
 		}
-		// Blocking new moves is enough only if no copy runs unthrottled. So the rejected value must be for a move that
-		// has not started, or an earlier value must still be in place.
-		copiesStayThrottled := !v.lost && (v.Awaited || v.attempt.Confirmed)
-		switch {
-		case value.IsMinISR():
-			v.giveUp("Kafka refuses to lower %s, so a copy would stop its producers: %v", value.Key, errs[i])
-		case value.Type == state.TopicResource && copiesStayThrottled:
-			v.refusedUntil = s.Written.Add(refusedFor)
-			v.blocker = event.ClusterBlocker(ThrottleGate, event.NoBroker, "Fix the cause of that error, and apply again.",
-				"Kafka refuses the throttle of topic %q, and no copy starts without its throttle: %v",
-				value.Of, errs[i]).LastingIf(true)
-		default:
-			return fmt.Errorf("cannot set %s, and no copy starts without its throttle: %w", value.Key, errs[i])
-		}
+	}
+	return nil
+}
+
+// noteWritten notes that a value was sent, and when to send it again. The argument answer is the write's error.
+func (s *Settings) noteWritten(value temporary.Setting, answer error) {
+	v := s.inUse[value.Key]
+	s.ours.Add(value)
+	v.announce = !value.IsMinISR()
+	s.Written = s.session.Clock.Now()
+	if v.lost {
+		// Copies are running without this throttle. Retry soon, because it can be removed again before it
+		// becomes visible.
+		v.resendAt = s.Written.Add(releaseEvery)
+		return
+	}
+	v.resendAt = s.Written.Add(ResendAfter(answer))
+	if answer == nil {
+		s.noteLatest(value.Key, v)
+		v.noteAccepted(value.Key, s.Written, s.dropPatience()) // This can replace resendAt.
+	}
+}
+
+// blockMovesThatNeed sets the blocker of a value that Kafka has rejected. It returns an error instead if the value is
+// a broker's rate, or if copies could run unthrottled.
+func (s *Settings) blockMovesThatNeed(value temporary.Setting, rejection error) error {
+	v := s.inUse[value.Key]
+	// Blocking new moves is enough only if no copy runs unthrottled. So the rejected value must be for a move that
+	// has not started, or an earlier value must still be in place.
+	copiesStayThrottled := !v.lost && (v.Awaited || v.attempt.Confirmed)
+	switch {
+	case value.IsMinISR():
+		v.giveUp("Kafka refuses to lower %s, so a copy would stop its producers: %v", value.Key, rejection)
+	case value.Type == state.TopicResource && copiesStayThrottled:
+		v.refusedUntil = s.Written.Add(refusedFor)
+		v.blocker = event.ClusterBlocker(ThrottleGate, event.NoBroker, "Fix the cause of that error, and apply again.",
+			"Kafka refuses the throttle of topic %q, and no copy starts without its throttle: %v",
+			value.Of, rejection).LastingIf(true)
+	default:
+		return fmt.Errorf("cannot set %s, and no copy starts without its throttle: %w", value.Key, rejection)
 	}
 	return nil
 }

@@ -273,9 +273,8 @@ func (c checker) missingBrokers() (found []Finding) {
 	for _, listed := range c.Snapshot.Brokers {
 		id := listed.ID
 		b := c.brokers[id]
-		shouldRun := !b.isLost && !c.stops(id)
 		isDownAndEmpty := !b.alive && loads[id].Replicas == 0
-		if !shouldRun || isDownAndEmpty {
+		if b.isLost || c.stops(id) || isDownAndEmpty {
 			continue
 		}
 		switch {
@@ -348,21 +347,34 @@ func (c checker) missingVoters() []Finding {
 // unreadFindings names the parts that could not be read. Those that the verdict needs fail the check, and the
 // others are warnings.
 func (c checker) unreadFindings(unread []state.Unread) (needed, notNeeded []Finding) {
-	unread = lists.Filter(unread, func(u state.Unread) bool {
-		id, ofBroker := u.Broker()
-		// A broker that does not answer and is not about to stop is either declared dead, or missingBrokers reports it.
-		isCoveredElsewhere := ofBroker && c.brokers[id].noAnswer != nil && !c.stops(id)
-		// Unread metadata is always reported, because the whole verdict rests on the metadata.
-		return !isCoveredElsewhere || u.What == state.PartMetadata
-	})
+	var neededParts, otherParts []state.Unread
+	for _, u := range unread {
+		if c.isCoveredElsewhere(u) {
+			continue
+		}
+		if c.needs(u) {
+			neededParts = append(neededParts, u)
+		} else {
+			otherParts = append(otherParts, u)
+		}
+	}
 	describe := func(list []state.Unread) []Finding {
 		return lists.Map(findings.Unread(list), func(d diag.Diagnostic) Finding {
 			return Finding{Code: Unknown, Summary: d.Summary, Detail: d.Detail}
 		})
 	}
-	needed = describe(lists.Filter(unread, c.needs))
-	notNeeded = describe(slices.DeleteFunc(unread, c.needs))
-	return needed, notNeeded
+	return describe(neededParts), describe(otherParts)
+}
+
+// isCoveredElsewhere reports whether an unread part needs no finding of its own, because its broker is silent. Unless
+// such a broker is about to stop, it is either declared dead, or missingBrokers reports it.
+func (c checker) isCoveredElsewhere(u state.Unread) bool {
+	if u.What == state.PartMetadata {
+		return false // The whole verdict rests on the metadata.
+	}
+	id, ofBroker := u.Broker()
+	isSilent := ofBroker && c.brokers[id].noAnswer != nil
+	return isSilent && !c.stops(id)
 }
 
 // needs reports whether an unread part can hide a reason to fail the check. A new kind of part counts as needed

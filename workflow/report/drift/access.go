@@ -60,27 +60,37 @@ func (r *Report) AddUndeclaredAccess(d *config.Desired, s *state.Snapshot, targe
 		p := &r.Principals[i]
 		declaredIn, isDeclared := folders[p.Principal]
 		p.Vital = p.Vital || isDeclared
-		isOfTargetedTeam := func(team string) bool {
+		isTargetedTeam := func(team string) bool {
 			return isTargeted(plans.AccessAddress(config.Grantee{Principal: p.Principal, Team: team}))
 		}
-		var listed []state.ACL
-		for _, acl := range p.ACLs {
-			var reachedTeams []string
-			if isDeclared {
-				reachedTeams = teamsReachedBy(d, acl, p.Team, declaredIn)
-			}
-			// An ACL that reaches several teams is reported once, as drift of the first targeted team.
-			if at := slices.IndexFunc(reachedTeams, isOfTargetedTeam); at >= 0 {
-				r.Durable = append(r.Durable, crossTeamGrant(acl, reachedTeams[at], p.Team))
-			}
-			if len(reachedTeams) == 0 && isOfTargetedTeam(p.Team) {
-				listed = append(listed, acl)
-			}
+		if isDeclared {
+			p.ACLs = r.addCrossTeamGrants(d, p, declaredIn, isTargetedTeam)
 		}
-		p.ACLs = listed
+		if !isTargetedTeam(p.Team) {
+			p.ACLs = nil
+		}
 	}
 	r.Principals = slices.DeleteFunc(r.Principals, func(p UndeclaredPrincipal) bool { return len(p.ACLs) == 0 })
 	r.Drifted = r.hasDrift()
+}
+
+// addCrossTeamGrants adds drift for each of a principal's ACLs that reaches a targeted team. It returns the ACLs that
+// reach no team at all.
+func (r *Report) addCrossTeamGrants(
+	d *config.Desired, p *UndeclaredPrincipal, declaredIn []string, isTargetedTeam func(string) bool,
+) (remaining []state.ACL) {
+	for _, acl := range p.ACLs {
+		teams := teamsReachedBy(d, acl, p.Team, declaredIn)
+		if len(teams) == 0 {
+			remaining = append(remaining, acl)
+			continue
+		}
+		// An ACL that reaches several teams is reported once, as drift of the first targeted team.
+		if at := slices.IndexFunc(teams, isTargetedTeam); at >= 0 {
+			r.Durable = append(r.Durable, crossTeamGrant(acl, teams[at], p.Team))
+		}
+	}
+	return remaining
 }
 
 // teamsReachedBy returns the teams to whose resources an undeclared ACL gives access. The argument owner is
@@ -128,9 +138,10 @@ func undeclaredPrincipals(d *config.Desired, live *state.Access) []UndeclaredPri
 	for _, acl := range live.ACLs {
 		g := d.GranteeOf(acl)
 		isOfBallast := slices.Contains(live.Reader, acl.Principal)
-		if !managed[g] && !d.IsBrokenTeam(g.Team) && !isOfBallast {
-			acls[g] = append(acls[g], acl)
+		if managed[g] || d.IsBrokenTeam(g.Team) || isOfBallast {
+			continue
 		}
+		acls[g] = append(acls[g], acl)
 	}
 	vital := append(live.VitalPrincipals(), state.AnyUser)
 	list := []UndeclaredPrincipal{}

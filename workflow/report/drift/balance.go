@@ -3,6 +3,7 @@ package drift
 import (
 	"slices"
 
+	"ballast/internal/lists"
 	"ballast/internal/phrase"
 	"ballast/planner/plans"
 )
@@ -12,8 +13,7 @@ import (
 
 // servesOnlyBalance reports whether the balance block is the only reason why a partition changes.
 func servesOnlyBalance(topic string, a *plans.Assignment) bool {
-	isOtherCause := func(cause plans.Address) bool { return cause != plans.BalanceAddress }
-	return !slices.ContainsFunc(a.ChargedTo(topic), isOtherCause)
+	return lists.All(a.ChargedTo(topic), func(cause plans.Address) bool { return cause == plans.BalanceAddress })
 }
 
 // imbalance returns an Unbalanced item if the plan changes anything to even out the load, and nothing

@@ -40,8 +40,10 @@ func (r *Report) AddOwners(d *config.Desired, s *state.Snapshot, targets []strin
 	usage := findings.NewUsage(d, s)
 	for i := range s.Topics {
 		t := &s.Topics[i]
-		lacksBlock := !d.Mentions(t.Name) && !d.Expects(t) && usage.ManagerOf(t.Name).Name == ""
-		if lacksBlock && isTargeted(plans.TopicAddress(t.Name)) {
+		if d.Mentions(t.Name) || d.Expects(t) || usage.ManagerOf(t.Name).Name != "" {
+			continue // The topic has a block, or needs none.
+		}
+		if isTargeted(plans.TopicAddress(t.Name)) {
 			r.Undeclared = append(r.Undeclared, UndeclaredTopic{Topic: t.Name, Team: d.TeamOf(t.Name)})
 		}
 	}

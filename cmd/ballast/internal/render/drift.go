@@ -25,8 +25,9 @@ func Drift(w io.Writer, r *drift.Report, o layout.Options) error {
 		for _, n := range r.UnreadWarnings {
 			writeNotice(t, n)
 		}
-		temporary := drift.Summarize(r.Transient, t.ShownCount(len(r.Transient), layout.FoldItems))
-		outages := lists.Filter(temporary, drift.Item.IsOutage)
+		transient := drift.Summarize(r.Transient, t.ShownCount(len(r.Transient), layout.FoldItems))
+		outages := lists.Filter(transient, drift.Item.IsOutage)
+		temporary := lists.Filter(transient, func(i drift.Item) bool { return !i.IsOutage() })
 		writeDifferences(t, "Outages (for their causes, run "+t.Mention(phrase.StatusCommand)+")", outages, layout.Red)
 		urgent, recurring := r.SplitWarnings()
 		writeBriefNotices(t, urgent)
@@ -36,7 +37,7 @@ func Drift(w io.Writer, r *drift.Report, o layout.Options) error {
 		for _, same := range lists.GroupBy(r.Leftovers, func(i drift.Item) drift.Kind { return i.Kind }) {
 			writeDifferences(t, leftoverTitles[same[0].Kind], same, layout.Yellow)
 		}
-		writeDifferences(t, "Temporary differences", slices.DeleteFunc(temporary, drift.Item.IsOutage), layout.Dim)
+		writeDifferences(t, "Temporary differences", temporary, layout.Dim)
 		writeDifferences(t, "Left unchanged", r.Exempt, layout.Dim)
 		writeUndeclared(t, r.Undeclared)
 		shouldBeKept := func(p drift.UndeclaredPrincipal) bool { return p.Vital }

@@ -36,8 +36,11 @@ func (b *markdown) reviewedKeys(p *plans.Plan) listedACLs {
 		isShownInFull := isComplete[i] && !line.isCut
 		for _, k := range line.keys {
 			if k.Field == plans.FieldACL && isShownInFull {
-				listed.revocations[k.Key] = k.Revokes()
-				listed.grants[k.Key] = !k.Revokes()
+				if k.Revokes() {
+					listed.revocations[k.Key] = true
+				} else {
+					listed.grants[k.Key] = true
+				}
 			}
 		}
 	}

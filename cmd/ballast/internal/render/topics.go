@@ -146,12 +146,9 @@ func commonPrincipals(list []topics.Topic, principalsOf func(topics.Topic) []str
 	if len(list) < 2 {
 		return nil
 	}
-	isMissingSomewhere := func(principal string) bool {
-		return slices.ContainsFunc(list, func(t topics.Topic) bool {
-			return !slices.Contains(principalsOf(t), principal)
-		})
-	}
-	return slices.DeleteFunc(slices.Clone(principalsOf(list[0])), isMissingSomewhere)
+	return lists.Filter(principalsOf(list[0]), func(principal string) bool {
+		return lists.All(list, func(t topics.Topic) bool { return slices.Contains(principalsOf(t), principal) })
+	})
 }
 
 // cellOf formats a list for a table cell. It returns "unknown" for nil, and "-" for an empty list.
