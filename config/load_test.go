@@ -95,6 +95,8 @@ func TestFilesThatCouldExhaustTheParserAreRefused(t *testing.T) {
 		"objects":           {in(strings.Repeat("{a=", 20_000)), "too_deep"},
 		"sums":              {in("1" + strings.Repeat("+1", 100_000)), "too_deep"},
 		"sums over lines":   {in("(1" + strings.Repeat("\n+1", 100_000) + ")"), "too_deep"},
+		"a for over lines":  {in("{for k in x : k => " + strings.Repeat("-\n", 2000) + "1}"), "too_deep"},
+		"a commented for":   {in("{\n# a\n/**/ for k in x : k => " + strings.Repeat("- # b\n-\n", 2000) + "1}"), "too_deep"},
 		"signs":             {in(strings.Repeat("-", 100_000) + "1"), "too_deep"},
 		"nots":              {in(strings.Repeat("!", 100_000) + "true"), "too_deep"},
 		"conditions":        {in(strings.Repeat("true ? 1 : ", 20_000) + "1"), "too_deep"},

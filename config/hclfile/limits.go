@@ -55,7 +55,7 @@ func CheckLimits(name string, src []byte) *diag.Diagnostic {
 				return refuse("syntax_error", "Name too long", fmt.Sprintf("A name can have %d bytes.", maxNameBytes), t.Range)
 			}
 		}
-		n.add(t.Type)
+		n.add(t)
 		if n.depth > maxDepth {
 			detail := fmt.Sprintf("Brackets and operators can be nested %d levels deep. "+
 				"Use locals for parts of the expression.", maxDepth)
@@ -73,6 +73,8 @@ type nesting struct {
 	// outer has the brackets around the innermost one.
 	outer []bracket
 	depth int
+	// previous is the last token that was neither a comment nor a line break.
+	previous hclsyntax.TokenType
 }
 
 type bracket struct {
@@ -81,7 +83,15 @@ type bracket struct {
 	ignoresNewlines bool
 }
 
-func (n *nesting) add(t hclsyntax.TokenType) {
+func (n *nesting) add(token hclsyntax.Token) {
+	t := token.Type
+	beginsForExpression := n.previous == hclsyntax.TokenOBrace && string(token.Bytes) == "for"
+	if beginsForExpression {
+		n.innermost.ignoresNewlines = true
+	}
+	if t != hclsyntax.TokenComment && t != hclsyntax.TokenNewline {
+		n.previous = t
+	}
 	switch t {
 	case hclsyntax.TokenOBrack, hclsyntax.TokenOParen, hclsyntax.TokenTemplateControl:
 		n.innermost.operators++ // An index or a call also nests the expression before it.
