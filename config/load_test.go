@@ -139,6 +139,7 @@ func TestOrdinaryDepthIsAllowed(t *testing.T) {
 		"topic \"a\" {\n  partitions = " + strings.Repeat("(", 300) + "1" + strings.Repeat(")", 300) + "\n}\n",
 		"topic \"a\" {\n  partitions = 1" + strings.Repeat(" + 1", 400) + "\n}\n",
 		"topic \"a\" {\n  config = {\n" + items.String() + "  }\n}\n",
+		"topic \"a\" {\n  config = {\n" + strings.ReplaceAll(items.String(), ",", " # why") + "  }\n}\n",
 		strings.Repeat("# a - b + c ( [ {\n", 2000) + "topic \"a\" {}\n",
 	}
 	for _, text := range texts {

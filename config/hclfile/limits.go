@@ -85,6 +85,9 @@ type bracket struct {
 
 func (n *nesting) add(token hclsyntax.Token) {
 	t := token.Type
+	if t == hclsyntax.TokenComment && bytes.HasSuffix(token.Bytes, []byte("\n")) {
+		t = hclsyntax.TokenNewline // A # or // comment includes its line break.
+	}
 	beginsForExpression := n.previous == hclsyntax.TokenOBrace && string(token.Bytes) == "for"
 	if beginsForExpression {
 		n.innermost.ignoresNewlines = true
