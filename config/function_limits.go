@@ -153,7 +153,11 @@ const (
 var widthPattern = regexp.MustCompile(`%[^a-zA-Z%]*?([0-9]{4,}|\*)`)
 
 func checkFormat(args []cty.Value) error {
-	if len(args) > 0 && widthPattern.MatchString(budget.TextOf(args[0])) {
+	if len(args) == 0 {
+		return nil
+	}
+	layout := strings.ReplaceAll(budget.TextOf(args[0]), "%%", "") // %% is a percent sign, and begins no verb.
+	if widthPattern.MatchString(layout) {
 		return errors.New("a width or precision can have three digits, and cannot be *")
 	}
 	return nil

@@ -149,6 +149,15 @@ func TestOrdinaryDepthIsAllowed(t *testing.T) {
 	}
 }
 
+func TestAPercentSignHasNoWidth(t *testing.T) {
+	for layout, isRefused := range map[string]bool{"%d%% 2024": false, "%%%2024d": true} {
+		l := load(t, fmt.Sprintf(`topic "a" { config = { "vendor.key" = format(%q, 100) } }`, layout))
+		if diag.HasErrors(l.Diagnostics) != isRefused {
+			t.Errorf("%s: want refused = %v, got %s", layout, isRefused, printed(t, l))
+		}
+	}
+}
+
 func TestHugeValuesAreRefused(t *testing.T) {
 	var texts, lists, numbers strings.Builder
 	texts.WriteString("locals {\n  x0 = \"xxxxxxxxxxxxxxxx\"\n")
