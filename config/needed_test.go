@@ -37,3 +37,12 @@ cluster "a" {
 		}
 	}
 }
+
+func TestABrokenNeededBlockWithAnUnquotedLabelIsReported(t *testing.T) {
+	for _, text := range []string{"broker 3 {\n}\n", "cluster prod { = }\n"} {
+		l := Load(write(t, "main.hcl", text), Options{Blocks: []string{"cluster", "broker"}})
+		if len(l.Diagnostics) == 0 || l.Diagnostics[0].Code != "syntax_error" {
+			t.Errorf("%q: got %q, want a syntax error", text, printed(t, l))
+		}
+	}
+}

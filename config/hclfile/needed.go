@@ -63,7 +63,8 @@ func UsedNames(blocks []*hclsyntax.Block, kinds []string) NameSet {
 }
 
 var (
-	blockHeader = regexp.MustCompile(`(?m)^[ \t]*([a-z_]+)[ \t]*["{]`)
+	// blockHeader matches the start of a block, with or without quotes around its labels. It captures the type.
+	blockHeader = regexp.MustCompile(`(?m)^[ \t]*([a-z_]+)(?:[ \t]+[\w-]+)*[ \t]*["{]`)
 	// blockBoundary matches the first and the last line of a top-level block in a formatted file.
 	blockBoundary = regexp.MustCompile(`(?m)^(?:[a-z_]+[ \t]*["{]|\}.*\n)`)
 )
