@@ -253,7 +253,10 @@ func (d *Desired) hasEnoughReplicasForJournal(rules *Topic) bool {
 	// The rules set no number of replicas, so estimate the number that they were written for. For example,
 	// brokers = [1, 2] is meant for topics with two replicas, and leaves too few brokers for the journal.
 	r := &rules.Replicas
-	limitsBrokers := r.Brokers != nil || r.Racks != nil || r.Class != ""
-	intendedReplicas := max(len(r.Brokers), len(r.Racks), d.Defaults.ReplicationFactor)
+	if r.Brokers != nil {
+		return len(r.Brokers) > journalMinISR
+	}
+	limitsBrokers := r.Racks != nil || r.Class != ""
+	intendedReplicas := max(len(r.Racks), d.Defaults.ReplicationFactor)
 	return !limitsBrokers || intendedReplicas > journalMinISR
 }

@@ -299,6 +299,24 @@ topic "pay.dlq" {}`)
 	}
 }
 
+func TestTheJournalFollowsNoListOfTwoBrokers(t *testing.T) {
+	const text = `
+journal { backend = "kafka" }
+defaults { replication_factor = 3 }
+defaults "all" {
+  topics     = ["*"]
+  undeclared = true
+  replicas { brokers = %s }
+}
+`
+	for brokers, want := range map[string]bool{"[1, 2]": false, "[1, 2, 3]": true} {
+		d := loadValid(t, fmt.Sprintf(text, brokers))
+		if rules, _ := d.UndeclaredRules(d.Journal.Topic); (rules != nil) != want {
+			t.Errorf("brokers = %s: the journal follows the list: %v, want %v", brokers, rules != nil, want)
+		}
+	}
+}
+
 func TestUndeclaredTopicsTakeOnlyWhatTheirPatternStates(t *testing.T) {
 	d := loadValid(t, rulesByPattern)
 	rules, errs := d.UndeclaredRules("a.dlq")
