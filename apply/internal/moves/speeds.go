@@ -6,6 +6,7 @@ import (
 
 	"ballast/apply/internal/disks"
 	"ballast/apply/internal/step"
+	"ballast/internal/lists"
 	"ballast/planner/schedule"
 )
 
@@ -87,7 +88,8 @@ func (s speedByBroker) add(copied map[int32]int64, took time.Duration) {
 }
 
 // rates returns the bytes per second of each broker, or nil if none has copied. A broker without a measurement is
-// assumed to be as fast as the fastest one. All rates are 0 until one broker has copied for schedule.MeasuredAfter.
+// assumed to be as fast as the fastest one. A broker whose backlog did not shrink gets the slowest measured rate.
+// All rates are 0 until one broker has reduced its backlog over schedule.MeasuredAfter.
 func (s speedByBroker) rates(brokers int) []int64 {
 	if len(s) == 0 {
 		return nil
@@ -98,10 +100,17 @@ func (s speedByBroker) rates(brokers int) []int64 {
 			rates[b] = int64(float64(sum.bytes) / sum.took.Seconds())
 		}
 	}
-	fastest := slices.Max(rates)
+	measured := lists.Filter(rates, func(rate int64) bool { return rate > 0 })
+	if len(measured) == 0 {
+		return rates
+	}
+	slowest, fastest := slices.Min(measured), slices.Max(measured)
 	for b := range rates {
-		if rates[b] == 0 {
+		switch {
+		case s[int32(b)].took < schedule.MeasuredAfter:
 			rates[b] = fastest
+		case rates[b] == 0:
+			rates[b] = slowest
 		}
 	}
 	return rates
