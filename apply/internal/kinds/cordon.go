@@ -69,9 +69,8 @@ func (k *Cordon) uncordoned(t *step.Task, value string) (paths []string) {
 // "/a" from the journal. If all log dirs are listed and the journal lacks the earlier list, known is false.
 func (k *Cordon) value(t *step.Task) (value *string, known bool) {
 	own := k.shown[cordonKey(t)].Own
-	namesPaths := own != nil && *own != "" && *own != allLogDirs
 	hasSeveralDirs := len(k.disks.Dirs[*t.Step.Broker]) > 1
-	hasList := namesPaths && hasSeveralDirs // The path of a broker's only log dir means the same as "*".
+	hasList := namesPaths(own) && hasSeveralDirs // The path of a broker's only log dir means the same as "*".
 	switch {
 	case *t.Step.Cordon && hasList:
 		extended := append([]string{*own}, k.uncordoned(t, *own)...)
@@ -82,6 +81,11 @@ func (k *Cordon) value(t *step.Task) (value *string, known bool) {
 		return k.listBeforeDrain(t, *own)
 	}
 	return nil, true
+}
+
+// namesPaths reports whether a value of cordoned.log.dirs lists single log dirs.
+func namesPaths(value *string) bool {
+	return value != nil && *value != "" && *value != allLogDirs
 }
 
 // listBeforeDrain returns a list of cordoned log dirs without those that a drain has added. If they are unknown,
@@ -124,12 +128,16 @@ func (k *Cordon) Read(tasks []*step.Task) (err error) {
 func (k *Cordon) Check(t *step.Task) step.Observation {
 	shown := k.shown[cordonKey(t)]
 	wanted, isWantedKnown := k.value(t)
+	areDirsUnknown := len(k.disks.Dirs[*t.Step.Broker]) == 0
 	isAsPlanned := state.SameOverride(shown.Own, wanted)
 	isAcceptedCordon := *t.Step.Cordon && t.Reply != step.Unconfirmed
 	isOverdue := !t.MismatchSince.IsZero() && k.session.View.At.Sub(t.MismatchSince) >= state.LagTimeout
 	switch {
 	case !shown.Known:
 		return step.Unreadable("%s cannot be read", cordonKey(t))
+	case namesPaths(shown.Own) && areDirsUnknown:
+		return step.Conflict("%s is %q, and ballast cannot keep that list without knowing the broker's log dirs. "+
+			"Apply again when the broker reports them", state.CordonConfig, *shown.Own)
 	case !isWantedKnown:
 		return step.Conflict("%s is %q, and the journal does not say which of these a drain has added. "+
 			"Remove those with kafka-configs", state.CordonConfig, *shown.Own)

@@ -284,6 +284,18 @@ func TestADrainRecordsTheListOfCordonsThatItExtends(t *testing.T) {
 	Expect(t, "list", f.Recorded.Cordons[1], "/b")
 }
 
+func TestAListOfCordonsStaysIfTheLogDirsAreUnknown(t *testing.T) {
+	for name, cordon := range map[string]bool{"cordon": true, "uncordon": false} {
+		f := NewFixture(t, "1")
+		delete(f.Disks.Dirs, 1)
+		k := NewCordon(f.Session, f.Disks)
+		task := TaskOf(k, &plans.Step{Broker: new(state.BrokerID(1)), Cordon: &cordon})
+		f.Show(cordonKey(task), "/a")
+		f.Must(k.Read([]*step.Task{task}))
+		Expect(t, name, k.Check(task).Stage, step.StageConflict)
+	}
+}
+
 func TestADemotionOnlyReordersAndElectsAReplicaInSync(t *testing.T) {
 	for name, c := range map[string]struct {
 		partition       string
