@@ -112,7 +112,9 @@ func refillingBrokers(s *state.Snapshot) map[state.BrokerID]bool {
 	refills := map[state.BrokerID]bool{}
 	for _, p := range s.Partitions {
 		for _, id := range state.Without(p.OutOfSync(), p.Offline) {
-			lacksMuch := !p.Size.Known || p.LeftToCopy(id)*10 > p.CopySize().Bytes
+			_, isReported := p.Copied[id]
+			lacksUnknownPart := !p.Size.Known || (!isReported && p.Size.Bytes > 0)
+			lacksMuch := lacksUnknownPart || p.LeftToCopy(id)*10 > p.CopySize().Bytes
 			if b := s.Broker(id); b != nil && b.Alive && lacksMuch {
 				refills[id] = true
 			}

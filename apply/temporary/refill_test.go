@@ -44,3 +44,14 @@ func TestWhichThrottlesProtectARefill(t *testing.T) {
 		})
 	}
 }
+
+func TestAReplicaOfUnknownSizeMayBeRefilling(t *testing.T) {
+	p := state.Partition{Replicas: []state.BrokerID{1, 2}, ISR: []state.BrokerID{1}, Leader: 1, Size: state.KnownSize(100)}
+	s := &state.Snapshot{
+		Brokers: []state.Broker{{ID: 1, Alive: true}, {ID: 2, Alive: true}},
+		Topics:  []state.Topic{{Name: "a", Partitions: []state.Partition{p}}},
+	}
+	if !refillingBrokers(s)[2] {
+		t.Error("broker 2 is out of sync by an unknown amount, but does not count as refilling")
+	}
+}
