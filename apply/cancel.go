@@ -3,6 +3,7 @@ package apply
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	"ballast/apply/event"
 	"ballast/apply/internal/moves"
@@ -147,6 +148,11 @@ func movesToCancel(
 			}
 			if state.SameSet(p.Replicas, m.After) {
 				continue // The move finished before its cancel arrived.
+			}
+			oldAndNew := slices.Concat(m.Before, state.Without(m.After, m.Before))
+			mayBeStale := s.View.Unconfirmed[tp.Topic] || state.SameSet(p.Replicas, oldAndNew)
+			if !mayBeStale && !state.SameSet(p.Replicas, m.Before) {
+				continue // Another tool has moved the partition since.
 			}
 			// An earlier cancel was killed before it had restored the replica order.
 			moves = append(moves, m)

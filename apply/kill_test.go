@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"testing"
+	"time"
 
 	"ballast/apply"
 	"ballast/apply/journal"
@@ -211,4 +212,21 @@ func TestACancelIsKilledAnywhereAndRunAgain(t *testing.T) {
 		}
 		return more
 	})
+}
+
+func TestAKilledCancelLeavesAPartitionThatAnotherToolHasMoved(t *testing.T) {
+	t.Parallel()
+	l := newLab(t, liveTopic("orders", 100*mb, list(1, 3)))
+	l.applyInterrupted(l.plan(desiredState(5*mb, pinnedTopic("orders", list(5, 3)))))
+	cancel := &journal.Write{Op: journal.OpCancel, Moves: l.recorded().SortedMoves()}
+	l.record(journal.Record{Kind: journal.KindWrite, Write: cancel})
+	l.must(l.ForeignReassignment("orders", 0))
+	l.must(l.ForeignReassignment("orders", 0, 4, 3))
+	l.passTime(time.Minute)
+	if res := l.cancel(false); res.Exit != apply.ExitDone || l.throttles() != "" {
+		t.Errorf("got %+v and the throttles %q, want a finished cancel and no throttles", res, l.throttles())
+	}
+	if got := l.partition("orders", 0).Replicas; fmt.Sprint(got) != "[4 3]" {
+		t.Errorf("orders-0 is on %v, want [4 3]", got)
+	}
 }
