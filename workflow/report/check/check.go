@@ -41,6 +41,9 @@ type Observation struct {
 	FromFile bool
 }
 
+// lacksVoters reports whether a snapshot file leaves the KRaft voters unknown.
+func (seen Observation) lacksVoters() bool { return seen.FromFile && seen.Snapshot.Voters == nil }
+
 // Make checks an observation. It returns an error if the options name a broker, a rack or a site
 // that the cluster does not have.
 func Make(seen Observation, o Options) (*Report, error) {
@@ -79,7 +82,7 @@ func Make(seen Observation, o Options) (*Report, error) {
 		c.notOffered(),
 		c.uncheckedControllers(o),
 	))
-	r.Removable = r.OK && c.stopsOnlyUnusedNodes()
+	r.Removable = r.OK && !c.lacksVoters() && c.stopsOnlyUnusedNodes()
 	r.Unread = unread
 	r.Leaders = state.NotNil(c.leaderChanges())
 	c.addTraffic(r)
@@ -428,7 +431,7 @@ func (c checker) notOffered() []Finding {
 // controllers. If a rack stops, dedicated controllers could be in it, because Kafka does not report
 // their racks.
 func (c checker) uncheckedControllers(o Options) []Finding {
-	if c.FromFile && c.Snapshot.Voters == nil {
+	if c.lacksVoters() {
 		return []Finding{{
 			Code:    Unknown,
 			Summary: "A snapshot does not show the KRaft quorum",

@@ -270,3 +270,17 @@ func TestACheckSaysWhyItGotNoAnswer(t *testing.T) {
 		}
 	}
 }
+
+func TestANodeIsRemovableOnlyIfTheSnapshotHasTheVoters(t *testing.T) {
+	for _, hasVoters := range []bool{true, false} {
+		s := newScenario()
+		s.FromFile = true
+		stop(4)(s)
+		if hasVoters {
+			voters(true, 7, 8, 9)(s)
+		}
+		if r, err := check.Make(s.Observation, s.Options); err != nil || !r.OK || r.Removable != hasVoters {
+			t.Errorf("got %+v, %v; want ok, and removable: %t", r, err, hasVoters)
+		}
+	}
+}
