@@ -48,8 +48,9 @@ const (
 )
 
 func runStatus(c *cli.Context) error {
-	isValidEvery := c.Bool("watch") && c.Duration("every") >= rateWindow
-	if c.IsSet("every") && !isValidEvery {
+	lacksWatch := given(c, "every") && !c.Bool("watch")
+	isTooOften := c.Bool("watch") && c.IsSet("every") && c.Duration("every") < rateWindow
+	if lacksWatch || isTooOften {
 		return fail("Invalid -every", "Use it with -watch, and at least %s.", rateWindow)
 	}
 	if err := checkSource(c); err != nil {

@@ -1,0 +1,22 @@
+package main
+
+import (
+	"strings"
+	"testing"
+)
+
+func TestFlagsAgainstEnvironmentVariables(t *testing.T) {
+	t.Chdir(t.TempDir())
+	for _, test := range []struct{ variable, command, want string }{
+		{"BALLAST_EVERY=10s", "status -snapshot s.json", `"s.json" not found`},
+		{"BALLAST_EVERY=1s", "status -watch", "Invalid -every"},
+	} {
+		t.Run(test.variable+" "+test.command, func(t *testing.T) {
+			name, value, _ := strings.Cut(test.variable, "=")
+			t.Setenv(name, value)
+			if _, out, errOut := ballast(strings.Fields(test.command)...); !strings.Contains(out+errOut, test.want) {
+				t.Errorf("want %q in:\n%s%s", test.want, out, errOut)
+			}
+		})
+	}
+}
