@@ -1,6 +1,8 @@
 package main
 
 import (
+	"slices"
+
 	"github.com/urfave/cli/v2"
 
 	"ballast/calculators/consumers"
@@ -70,13 +72,13 @@ func runConsumers(c *cli.Context) error {
 func assignorsOf(c *cli.Context) (out []consumers.Assignor, err error) {
 	choices := []string{"range", "roundrobin", "sticky", "cooperative-sticky", "all"}
 	for _, name := range c.StringSlice("assignor") {
-		if name == "all" {
-			return consumers.Assignors, nil
-		}
 		if err := checkChoice("assignor", name, choices); err != nil {
 			return nil, err
 		}
 		out = append(out, consumers.Assignor(name))
+	}
+	if slices.Contains(out, "all") {
+		return consumers.Assignors, nil
 	}
 	return out, nil
 }
