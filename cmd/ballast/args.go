@@ -121,6 +121,10 @@ func given(c *cli.Context, flag string) bool {
 	return false
 }
 
+// overrides reports whether a flag is on the command line, and a flag that contradicts it is not. The environment
+// variable of the other flag must then be ignored.
+func overrides(c *cli.Context, flag, other string) bool { return given(c, flag) && !given(c, other) }
+
 // refuseEmptyFlags wraps an action, so that it refuses flags with empty values. An empty value usually comes
 // from a shell variable that is not set. If it counted as a missing flag, -target "" would apply everything,
 // and -sandbox "" would change the real cluster.

@@ -167,7 +167,8 @@ func jsonFlag() cli.Flag {
 	f.Action = func(c *cli.Context, on bool) error {
 		format := c.String("format")
 		asksForOtherFormat := format != "" && format != formatJSON
-		if on && asksForOtherFormat {
+		oneWins := overrides(c, "json", "format") || overrides(c, "format", "json")
+		if on && asksForOtherFormat && !oneWins {
 			return fail("-json and -format "+strconv.Quote(format)+" cannot be used together", "Leave out one of them.")
 		}
 		return nil
@@ -213,7 +214,7 @@ func planFormatFlag() cli.Flag {
 // formatOf returns the format that -format and -json ask for.
 func formatOf(c *cli.Context) string {
 	switch {
-	case c.Bool("json"):
+	case c.Bool("json") && !overrides(c, "format", "json"):
 		return formatJSON
 	case c.String("format") != "":
 		return c.String("format")

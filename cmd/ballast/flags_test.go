@@ -10,6 +10,8 @@ func TestFlagsAgainstEnvironmentVariables(t *testing.T) {
 	for _, test := range []struct{ variable, command, want string }{
 		{"BALLAST_EVERY=10s", "status -snapshot s.json", `"s.json" not found`},
 		{"BALLAST_EVERY=1s", "status -watch", "Invalid -every"},
+		{"BALLAST_FORMAT=markdown", "plan -json", `"ballast-plan"`},
+		{"BALLAST_JSON=true", "plan -format html", "<html"},
 	} {
 		t.Run(test.variable+" "+test.command, func(t *testing.T) {
 			name, value, _ := strings.Cut(test.variable, "=")
