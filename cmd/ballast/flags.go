@@ -265,12 +265,16 @@ func targets(c *cli.Context) []string {
 // checkSource refuses flags that mix a snapshot file with a live cluster. BALLAST_BOOTSTRAP in the environment
 // does not conflict with -snapshot.
 func checkSource(c *cli.Context) error {
+	snapshotSetting := "BALLAST_SNAPSHOT"
+	if given(c, "snapshot") {
+		snapshotSetting = "-snapshot"
+	}
 	switch {
 	case c.String("snapshot") != "" && given(c, "bootstrap"):
-		return fail("-snapshot and -bootstrap cannot be used together",
+		return fail(snapshotSetting+" and -bootstrap cannot be used together",
 			"Use one of them: a snapshot replaces the live cluster.")
 	case c.String("snapshot") != "" && given(c, "command-config"):
-		return fail("-snapshot and -command-config cannot be used together",
+		return fail(snapshotSetting+" and -command-config cannot be used together",
 			"Use one of them: a snapshot replaces the live cluster.")
 	case given(c, "max-snapshot-age") && c.String("snapshot") == "":
 		return fail("-max-snapshot-age needs -snapshot",

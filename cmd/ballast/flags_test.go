@@ -12,6 +12,8 @@ func TestFlagsAgainstEnvironmentVariables(t *testing.T) {
 		{"BALLAST_EVERY=1s", "status -watch", "Invalid -every"},
 		{"BALLAST_FORMAT=markdown", "plan -json", `"ballast-plan"`},
 		{"BALLAST_JSON=true", "plan -format html", "<html"},
+		{"BALLAST_SNAPSHOT=s.json", "status -bootstrap h:9092", "BALLAST_SNAPSHOT and -bootstrap cannot"},
+		{"BALLAST_SNAPSHOT=s.json", "status -command-config c", "BALLAST_SNAPSHOT and -command-config cannot"},
 	} {
 		t.Run(test.variable+" "+test.command, func(t *testing.T) {
 			name, value, _ := strings.Cut(test.variable, "=")
