@@ -140,7 +140,7 @@ func allocatedTopic(c *cli.Context, d *config.Desired, snap *state.Snapshot) (co
 			return t, fail(fmt.Sprintf("Topic %q has no partitions", t.Name), "It is being created or deleted. Try again.")
 		}
 		liveFactor := len(live.Partitions[0].Replicas)
-		if c.IsSet("replication-factor") && t.ReplicationFactor != liveFactor {
+		if given(c, "replication-factor") && t.ReplicationFactor != liveFactor {
 			return t, fail(fmt.Sprintf("Topic %q has %s", t.Name, phrase.Count(liveFactor, "replica")),
 				"New partitions get the same number of replicas as partition 0. Leave out -replication-factor.")
 		}
