@@ -14,6 +14,9 @@ func TestFlagsAgainstEnvironmentVariables(t *testing.T) {
 		{"BALLAST_JSON=true", "plan -format html", "<html"},
 		{"BALLAST_SNAPSHOT=s.json", "status -bootstrap h:9092", "BALLAST_SNAPSHOT and -bootstrap cannot"},
 		{"BALLAST_SNAPSHOT=s.json", "status -command-config c", "BALLAST_SNAPSHOT and -command-config cannot"},
+		{"BALLAST_BROKERS=3", "sandbox -snapshot s.json", `"s.json" not found`},
+		{"BALLAST_SNAPSHOT=s.json", "sandbox -brokers 0", "Cannot put 0 brokers"},
+		{"BALLAST_BROKERS=3", "sandbox -snapshot s.json -racks 2", "-snapshot cannot be used with"},
 	} {
 		t.Run(test.variable+" "+test.command, func(t *testing.T) {
 			name, value, _ := strings.Cut(test.variable, "=")

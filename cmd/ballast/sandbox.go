@@ -115,7 +115,7 @@ func checkLoopback(listen string) error {
 // sandboxSnapshot returns the state in which the sandbox starts.
 func sandboxSnapshot(c *cli.Context) (*state.Snapshot, error) {
 	file := c.String("snapshot")
-	if file == "" {
+	if file == "" || overrides(c, "brokers", "snapshot") || overrides(c, "racks", "snapshot") {
 		racks := c.Int("racks")
 		if !c.IsSet("racks") {
 			racks = min(racks, c.Int("brokers")) // The default must not make -brokers 1 fail.
@@ -126,7 +126,8 @@ func sandboxSnapshot(c *cli.Context) (*state.Snapshot, error) {
 		}
 		return snap, err
 	}
-	if c.IsSet("brokers") || c.IsSet("racks") {
+	conflicts := func(flag string) bool { return c.IsSet(flag) && !overrides(c, "snapshot", flag) }
+	if conflicts("brokers") || conflicts("racks") {
 		return nil, fail("-snapshot cannot be used with -brokers or -racks", "The snapshot has its own brokers.")
 	}
 	snap, _, err := files.ReadSnapshot(file)
