@@ -72,7 +72,10 @@ func printPins(c *cli.Context, file string) error {
 	if err := reassignment.WritePins(&b); err != nil {
 		return err
 	}
-	out, _ := hclfile.Format("pins.hcl", b.Bytes())
+	out, diags := hclfile.Format("pins.hcl", b.Bytes())
+	if len(diags) > 0 { // The pins can be too large for one file. The user can still split them.
+		out = b.Bytes()
+	}
 	_, err = c.App.Writer.Write(out)
 	return err
 }
