@@ -101,9 +101,9 @@ func (ws *workspace) cursorIn(ctx context.Context, recorded *journal.State) jour
 	if name != "" || len(cursors) == 0 {
 		return c
 	}
-	checkout, err := git.Open(ctx, ws.Options.Dir)
-	if err != nil {
-		return c // The configuration is not in git.
+	checkout, openErr := git.Open(ctx, ws.Options.Dir)
+	if errors.Is(openErr, git.ErrNoRepository) {
+		return c
 	}
 	defer checkout.Close()
 	// A directory has one block per Kafka cluster. So if the directory has a cursor under another label, the
@@ -112,8 +112,12 @@ func (ws *workspace) cursorIn(ctx context.Context, recorded *journal.State) jour
 		if c.Dir != checkout.Dir {
 			return false
 		}
-		isSameRepository := checkout.CheckAncestor(ctx, c.FirstCommit) == nil
-		return isSameRepository
+		// If git fails, the cursor can be ours. Dropping it would skip the checks that report the failure.
+		if openErr != nil {
+			return true
+		}
+		isSameRepository, err := checkout.Contains(ctx, c.FirstCommit)
+		return isSameRepository || err != nil
 	})
 	if len(ofDirectory) == 1 {
 		return ofDirectory[0]
@@ -174,7 +178,11 @@ func renamedCursor(
 ) (string, journal.Cursor, error) {
 	for _, name := range slices.Sorted(maps.Keys(cursors)) {
 		c := cursors[name]
-		if h.CheckAncestor(ctx, c.Commit) != nil {
+		isInHistory, err := h.Contains(ctx, c.Commit)
+		if err != nil {
+			return "", journal.Cursor{}, err
+		}
+		if !isInHistory {
 			continue
 		}
 		label, found, err := h.EarlierLabel(ctx, c.Commit, c.Dir)

@@ -262,3 +262,49 @@ func TestUncommittedChangesAreAWarning(t *testing.T) {
 		t.Errorf("got %+v, want length = 1, got[0].Code = %q and got[0].Severity = %v", got, "uncommitted_changes", diag.SeverityWarning)
 	}
 }
+
+// breakGit makes git fail if its arguments contain a text.
+func breakGit(t *testing.T, text string) {
+	program, err := exec.LookPath("git")
+	must(t, err)
+	dir := t.TempDir()
+	script := "#!/bin/sh\ncase \"$*\" in *'" + text + "'*) exit 128;; esac\nexec '" + program + "' \"$@\"\n"
+	must(t, os.WriteFile(filepath.Join(dir, "git"), []byte(script), 0o700))
+	t.Setenv("PATH", dir)
+}
+
+func TestAFailureOfGitStopsAMerge(t *testing.T) {
+	r := newRepository(t)
+	first, dropped := r.commit(configs{"kafka": `cluster "old" {}`}), strings.Repeat("1", 40)
+	r.commit(configs{"kafka": prodBlock})
+	m := r.merge()
+	breakGit(t, first+" "+m.history.Head)
+	for name, c := range map[string]journal.Cursor{
+		"an earlier label":  {Cluster: "old", Dir: "kafka", Commit: first},
+		"the first commit":  {Cluster: "prod", Dir: "kafka", Commit: dropped, FirstCommit: first},
+		"an earlier commit": {Cluster: "prod", Dir: "kafka", Commit: dropped, Earlier: []string{first}},
+	} {
+		_, _, err := m.chooseCursor(t.Context(), map[string]journal.Cursor{"kafka": c})
+		expectError(t, name, err, "git merge-base has failed")
+	}
+}
+
+func TestAFailureOfGitDoesNotHideTheCursorOfAnEarlierLabel(t *testing.T) {
+	r := newRepository(t)
+	first := r.commit(configs{"kafka": `cluster "old" {}`})
+	r.commit(configs{"kafka": prodBlock})
+	ws := r.workspace()
+	useCluster(t, ws, snapshotOf())
+	must(t, ws.open(t.Context()))
+	must(t, ws.Journal.Lock(t.Context(), Holder("apply")))
+	old := journal.Cursor{Cluster: "old", Dir: "kafka", Commit: first, FirstCommit: first}
+	must(t, ws.saveCursor(t.Context(), "old", old))
+	for _, command := range []string{"rev-parse", "merge-base"} {
+		t.Run(command, func(t *testing.T) {
+			breakGit(t, command)
+			if c, err := ws.readCursor(t.Context()); err != nil || c.Commit != first {
+				t.Errorf("got %+v, %v, want the cursor at commit %s", c, err, first)
+			}
+		})
+	}
+}

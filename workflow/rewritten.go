@@ -2,12 +2,14 @@ package workflow
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 
 	"ballast/apply/journal"
 	"ballast/config/diag"
 	"ballast/internal/phrase"
+	"ballast/workflow/merge"
 )
 
 // This file handles a head that does not contain the last applied commit: after a force push, in another
@@ -18,7 +20,11 @@ import (
 // error that says how to continue. The argument why explains why the last applied commit cannot be used.
 func (m *mergeRun) continueInOtherHistory(ctx context.Context, c journal.Cursor, why error) (journal.Cursor, error) {
 	h := m.history
-	isOtherRepository := c.FirstCommit != "" && h.CheckAncestor(ctx, c.FirstCommit) != nil
+	hasFirstCommit, err := h.Contains(ctx, c.FirstCommit)
+	if err != nil {
+		return c, err
+	}
+	isOtherRepository := c.FirstCommit != "" && !hasFirstCommit
 	isSameRepoAndDir := !isOtherRepository && c.Dir == h.Dir
 	if m.options.Since != "" {
 		// In another repository or directory, only a commit with the same files shows that the cursor belongs here.
@@ -38,7 +44,10 @@ func (m *mergeRun) continueInOtherHistory(ctx context.Context, c journal.Cursor,
 	}
 	// sameFiles is the commit in the head's history that has the files that were applied last, or "".
 	sameFiles := byTree[c.Trees[c.Commit]]
-	lastShared := m.lastSharedCommit(ctx, c)
+	lastShared, err := m.lastSharedCommit(ctx, c)
+	if err != nil {
+		return c, err
+	}
 	isOldJob := lastShared == h.Head
 	// sameFiles must not be older than lastShared. Suppose that jobs have applied A, B and a revert of B, and a force
 	// push then drops the revert. A has the files that were applied last, but continuing from A would apply B again.
@@ -61,13 +70,15 @@ func (m *mergeRun) continueInOtherHistory(ctx context.Context, c journal.Cursor,
 }
 
 // lastSharedCommit returns the latest common ancestor of the head and an applied commit, or "".
-func (m *mergeRun) lastSharedCommit(ctx context.Context, c journal.Cursor) string {
+func (m *mergeRun) lastSharedCommit(ctx context.Context, c journal.Cursor) (string, error) {
 	for _, applied := range slices.Concat([]string{c.Commit}, c.Earlier) {
-		if common, err := m.history.CommonAncestor(ctx, applied); err == nil {
-			return common
+		common, err := m.history.CommonAncestor(ctx, applied)
+		if errors.Is(err, merge.ErrUnusableCommit) {
+			continue
 		}
+		return common, err
 	}
-	return ""
+	return "", nil
 }
 
 // moveCursor replaces the commits of a cursor with commits that have the same files, if the history of -since

@@ -38,7 +38,7 @@ type Checkout struct {
 var ErrNoRepository = errors.New("not in a git repository")
 
 // Open finds the repository that contains a directory. If the caller reads files from the checkout, it
-// must call Close afterwards.
+// must call Close afterwards. If git fails, Open returns the error with a checkout of which only Dir is known.
 func Open(ctx context.Context, dir string) (*Checkout, error) {
 	root, below := findRoot(dir)
 	if root == "" {
@@ -275,6 +275,18 @@ func (c *Checkout) branchSince(ctx context.Context, ancestor string) (string, ma
 
 // objectID matches the full id of a commit or a tree, as SHA-1 or SHA-256.
 var objectID = regexp.MustCompile(`^([0-9a-f]{40}|[0-9a-f]{64})$`)
+
+// Contains reports whether a commit is in the head's history, as far as that was fetched. It fails if git does.
+func (c *Checkout) Contains(ctx context.Context, commit string) (bool, error) {
+	err := c.CheckAncestor(ctx, commit)
+	switch {
+	case err == nil:
+		return true, nil
+	case errors.Is(err, merge.ErrUnusableCommit), c.IsShallow(ctx):
+		return false, nil
+	}
+	return false, err
+}
 
 // CheckAncestor returns nil if a commit is the head or one of its ancestors. Otherwise the error wraps
 // merge.ErrUnusableCommit, unless git has failed, or the checkout is shallow and more history could help. The commit
