@@ -20,10 +20,12 @@ import (
 func differencesOf(p *plans.Plan) []Item {
 	items := unfinishedDrains(p)
 	aclsUnknown := slices.ContainsFunc(p.Diagnostics, func(d diag.Diagnostic) bool { return d.Code == plans.ACLsUnknown })
-	valuesUnknown := slices.ContainsFunc(p.Diagnostics, func(d diag.Diagnostic) bool {
-		_, isEntity := plans.Address(d.Address).Entity()
-		return d.Code == plans.ValuesUnknown && isEntity
-	})
+	valuesUnknown := map[string]bool{} // The keys are types of blocks, such as "quota".
+	for _, d := range p.Diagnostics {
+		if entity, isEntity := plans.Address(d.Address).Entity(); isEntity && d.Code == plans.ValuesUnknown {
+			valuesUnknown[entity.Block] = true
+		}
+	}
 	var moves topicMoves // The edits of one topic are consecutive. This collects the moves of the current topic.
 	for e := range p.Edits() {
 		if leavesTopic := e.Change != moves.change; leavesTopic {
@@ -33,7 +35,7 @@ func differencesOf(p *plans.Plan) []Item {
 		// A missing topic counts as one difference, without its settings.
 		isSettingOfMissingTopic := e.Change != nil && e.Change.Action == plans.Create && e.Field != plans.FieldExists
 		isLiveValueUnknown := (e.Field == plans.FieldACL && aclsUnknown) ||
-			(e.Field == plans.FieldValue && valuesUnknown) ||
+			(e.Field == plans.FieldValue && valuesUnknown[e.Values.Block]) ||
 			(e.Field == plans.FieldCordon && isCordonUnknown(p, e.Address))
 		if isSettingOfMissingTopic || isLiveValueUnknown {
 			continue

@@ -38,6 +38,7 @@ func TestWhatCouldNotBeComparedIsAnErrorAndNoDifference(t *testing.T) {
 	}{
 		{diag.Diagnostic{Code: plans.ValuesUnknown, Address: "quota.User:app"}, []Kind{Cordon, ACLSurplus}, true},
 		{diag.Diagnostic{Code: plans.ValuesUnknown, Address: "principal.User:other"}, all, true},
+		{diag.Diagnostic{Code: plans.ValuesUnknown, Address: "broker_defaults"}, all, true},
 		{diag.Diagnostic{Code: plans.CordonUnknown, Address: "broker.1"}, []Kind{ACLSurplus, Value}, true},
 		{diag.Diagnostic{Code: plans.CordonUnknown, Address: "broker.2"}, all, true},
 		{diag.Diagnostic{Code: "policy", Address: "broker.1"}, all, false},
