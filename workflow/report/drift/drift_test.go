@@ -261,6 +261,19 @@ func TestMetricsHaveNoZeroForWhatIsUnread(t *testing.T) {
 	}
 }
 
+func TestMetricsDoNotCallUnreadPartitionsHealthy(t *testing.T) {
+	r := &Report{Unread: []state.Unread{{What: state.PartTopic, Name: "a"}}}
+	var b strings.Builder
+	if err := r.WriteMetrics(&b, time.Time{}); err != nil {
+		t.Fatal(err)
+	}
+	for _, name := range []string{"offline", "under_min_isr", "under_replicated", "not_preferred_led"} {
+		if strings.Contains(b.String(), "ballast_partitions_"+name+"{") {
+			t.Errorf("ballast_partitions_%s has a sample, want none", name)
+		}
+	}
+}
+
 func TestMetricsCountPendingChangesAndGiveTheAgeOfTheOldest(t *testing.T) {
 	var b strings.Builder
 	r := &Report{Pending: []OpenChange{{AgeSeconds: 5}, {AgeSeconds: 90}, {AgeSeconds: 7}}}

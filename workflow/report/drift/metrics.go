@@ -152,13 +152,16 @@ func (m metrics) addHealth(r *Report) {
 	for _, item := range r.Transient {
 		count[item.Kind] += float64(max(1, item.Count))
 	}
-	m.gauge("ballast_partitions_offline", "Partitions without a leader.", count[Offline])
+	m.count("ballast_partitions_offline", "Partitions without a leader.",
+		count[Offline], r.isUnread(state.PartTopic))
 	m.count("ballast_partitions_under_min_isr", "Partitions with fewer replicas in sync than min.insync.replicas.",
-		count[UnderMinISR], r.isUnread(state.PartTopicConfig))
-	m.gauge("ballast_partitions_under_replicated", "Partitions with a replica out of sync.", count[UnderReplicated])
+		count[UnderMinISR], r.isUnread(state.PartTopic, state.PartTopicConfig))
+	m.count("ballast_partitions_under_replicated", "Partitions with a replica out of sync.",
+		count[UnderReplicated], r.isUnread(state.PartTopic))
 	m.count("ballast_partitions_in_flight", "Partitions that are being reassigned.",
 		count[InFlight], r.isUnread(state.PartReassignments))
-	m.gauge("ballast_partitions_not_preferred_led", "Partitions not led by their preferred leader.", count[Leader])
+	m.count("ballast_partitions_not_preferred_led", "Partitions not led by their preferred leader.",
+		count[Leader], r.isUnread(state.PartTopic))
 	m.count("ballast_brokers_dead", "Registered brokers that are not alive.",
 		count[DeadBroker], r.isUnread(state.PartFencedBrokers))
 }
