@@ -249,6 +249,12 @@ func keepsAccess(key plans.Key, head *declarations, covered map[plans.Key]bool, 
 	if live.Access == nil || live.Access.Unreadable != "" {
 		return true
 	}
+	if quotas := live.Values[state.Quotas.Block]; quotas != nil && quotas.Unreadable != "" {
+		isWithheldByService := quotas.Denied && head.Cluster.Hosted
+		if !quotas.NotOffered && !isWithheldByService {
+			return true
+		}
+	}
 	for _, e := range live.Entities(state.Quotas) {
 		if e.Principal() != g.Principal || head.ValueBlock(e) != nil {
 			continue

@@ -236,3 +236,21 @@ func TestANewDefaultIsComparedWithTheLiveOneForATopicWithUnknownConfigs(t *testi
 		expectEqual(t, retention, p.Errored, loses)
 	}
 }
+
+func TestAnAbsentPrincipalCanKeepQuotasThatAreUnreadable(t *testing.T) {
+	for name, test := range map[string]struct {
+		quotas        state.ValueSet
+		hosted, keeps bool
+	}{
+		"there are none":        {},
+		"the read fails":        {quotas: state.ValueSet{Unreadable: "timeout"}, keeps: true},
+		"a right is missing":    {quotas: state.ValueSet{Unreadable: "no", Denied: true}, keeps: true},
+		"a service denies them": {quotas: state.ValueSet{Unreadable: "no", Denied: true}, hosted: true},
+		"they are not offered":  {quotas: state.ValueSet{Unreadable: "no", NotOffered: true}},
+	} {
+		v := versionOf(t, `absent_principal "User:app" {}`, config.Part{})
+		v.Desired.Cluster.Hosted = test.hosted
+		live := &state.Snapshot{Access: &state.Access{}, Values: map[string]*state.ValueSet{"quota": &test.quotas}}
+		expectEqual(t, name, keepsAccess(plans.AbsentKey("User:app"), declare(Versions{v}), nil, live), test.keeps)
+	}
+}
