@@ -587,6 +587,10 @@ func TestWhichPlainValuesAreImported(t *testing.T) {
 		{name: "a team leaves no shared block", clusters: devAndProd, main: shopTeam + quota, values: percent("7"), options: Options{Team: "shop"}},
 		{name: "a team updates no values", clusters: onlyDev, main: shopTeam + quota, values: percent("7"), options: Options{Team: "shop", Update: true}},
 		{name: "an absent principal gets no quota", clusters: onlyDev, main: `absent_principal "User:app" {}`, values: percent("50")},
+		{
+			name: "an invalid value leaves a shared block", clusters: devAndProd, main: quota, values: percent("many"),
+			want: ofProd, warnings: []string{`Not imported: quota "User:app"`},
+		},
 		{name: "an invalid value gets no block", clusters: onlyDev, values: percent("many"), warnings: []string{`Not imported: quota "User:app"`}},
 		{
 			name: "an update writes no invalid value", clusters: onlyDev, main: quota, values: percent("many"), options: update,

@@ -24,8 +24,8 @@ import (
 // selectsValues reports whether the options ask for plain values. They belong to no topic and no team.
 func (im *importer) selectsValues() bool { return im.options.Topics == nil && im.team == nil }
 
-// valueEdits returns the edits after which a block has the live values of its entity.
-func (im *importer) valueEdits(b *config.ValueBlock) (edits []edit) {
+// differingKeys returns the keys whose live values would change if a block were applied.
+func (im *importer) differingKeys(b *config.ValueBlock) (keys []*state.ValueKey) {
 	live, _ := im.snapshot.ValuesOf(b.Entity)
 	kind := b.Kind()
 	for i := range kind.Keys {
@@ -36,8 +36,18 @@ func (im *importer) valueEdits(b *config.ValueBlock) (edits []edit) {
 		if config.SameValue(key, declared, value) || isUnmanaged {
 			continue
 		}
+		keys = append(keys, key)
+	}
+	return keys
+}
+
+// valueEdits returns the edits after which a block has the live values of its entity.
+func (im *importer) valueEdits(b *config.ValueBlock) (edits []edit) {
+	live, _ := im.snapshot.ValuesOf(b.Entity)
+	for _, key := range im.differingKeys(b) {
+		value := plans.ValueIn(live, key.Name)
 		e := edit{subject: b.Words(), path: key.Name, value: null, at: b.At(key.Name), isPlainValue: true}
-		if kind.InConfig {
+		if b.Kind().InConfig {
 			e.path = "config." + key.Name
 		}
 		if value != nil && !config.CanDeclareValue(b.Entity, key.Name, *value) {
@@ -63,7 +73,7 @@ func (im *importer) valueDeclarations(d *config.Desired) (all []declaration) {
 		switch {
 		case !im.selectsValues():
 			found.fit = unknownFit
-		case set.IsKnown() && len(im.valueEdits(b)) == 0:
+		case set.IsKnown() && len(im.differingKeys(b)) == 0:
 			found.fit = fits
 		case set.IsKnown():
 			found.fit = doesNotFit
