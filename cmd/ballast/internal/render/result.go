@@ -66,7 +66,7 @@ func Result(w io.Writer, r apply.Result, o layout.Options) error {
 
 // writeBatches writes which gates the batches of a finished run have passed, and at which gates the run waited.
 func writeBatches(t *layout.Writer, r apply.Result) {
-	if r.CanResume { // The run has not finished.
+	if !r.Finished {
 		return
 	}
 	if b := r.Batches; len(b.Gates) > 0 {

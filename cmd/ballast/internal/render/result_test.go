@@ -103,3 +103,15 @@ func adding(args ...string) func(diag.Remedy) diag.Remedy {
 		return r
 	}
 }
+
+func TestOnlyAFinishedRunListsItsWaits(t *testing.T) {
+	for _, finished := range []bool{true, false} {
+		r := apply.Result{Exit: apply.ExitStopped, Finished: finished, Plan: &plans.Plan{}}
+		r.Waits = map[string]float64{"isr": 60}
+		var b strings.Builder
+		if err := Result(&b, r, layout.Options{}); err != nil {
+			t.Fatal(err)
+		}
+		checkShown(t, b.String(), finished, "Waited up to")
+	}
+}
