@@ -263,9 +263,10 @@ func statusFacts(d *status.Report) []layout.Fact {
 		}
 		return "at least " + phrase.Count(n, noun)
 	}
+	moves := len(d.Moves) + len(d.LogDirMoves)
 	facts := []layout.Fact{
 		{Label: "alive", Text: phrase.Count(alive, "broker")},
-		{Label: "in progress", Text: count(len(d.Moves)+len(d.LogDirMoves), "move", state.PartReassignments)},
+		{Label: "in progress", Text: count(moves, "move", state.PartReassignments, state.PartLogDirs)},
 		{Label: "set", Text: count(len(d.Throttles), "throttle", state.PartBrokerConfig, state.PartTopicConfig)},
 	}
 	if cordoned := lists.Filter(d.Brokers, func(b status.Broker) bool { return b.Cordoned }); len(cordoned) > 0 {

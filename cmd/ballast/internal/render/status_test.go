@@ -133,4 +133,6 @@ func TestStatusCountsMovesOfBothKindsAndThrottles(t *testing.T) {
 	checkShown(t, statusText(t, r), true, "3 moves in progress, 1 throttle set.")
 	r.Unread = []status.Unread{{What: state.PartBrokerConfig, Name: "1"}}
 	checkShown(t, statusText(t, r), true, "3 moves in progress, at least 1 throttle set.")
+	r.Unread = []status.Unread{{What: state.PartLogDirs, Name: "1"}}
+	checkShown(t, statusText(t, r), true, "at least 3 moves in progress")
 }
