@@ -249,8 +249,16 @@ func withUncleanElection(r diag.Remedy, partitions []state.TopicPartition) diag.
 
 // isLost reports whether a partition has no live leader, and has a replica that the configuration has given up.
 // That replica is on a broker that is declared dead, or in a failed log dir that is declared dead or draining.
+// The partition is not lost while a replica with all its records can still return.
 func (c *cluster) isLost(p *state.Partition) bool {
 	isGivenUp := func(id state.BrokerID) bool { return c.isGivenUp(p, id) }
+	canReturn := func(id state.BrokerID) bool {
+		isUnavailable := !c.alive.Get(id) || slices.Contains(p.Offline, id)
+		return isUnavailable && !isGivenUp(id)
+	}
+	if slices.ContainsFunc(p.ISR, canReturn) || slices.ContainsFunc(p.ELR, canReturn) {
+		return false
+	}
 	return !c.alive.Get(p.Leader) && slices.ContainsFunc(p.Target(), isGivenUp)
 }
 

@@ -109,6 +109,26 @@ func TestWhichPartitionsAreLost(t *testing.T) {
 	}
 }
 
+func TestAPartitionIsNotLostWhileACompleteReplicaCanReturn(t *testing.T) {
+	// Broker 1 is dead, 2 is only down, 3 runs, and 4 has a failed disk.
+	for name, test := range map[string]struct {
+		isr, elr ids
+		lost     bool
+	}{
+		"in sync on a broker that is down":  {isr: ids{2}},
+		"eligible on a broker that is down": {elr: ids{1, 2}},
+		"in sync on a failed disk":          {isr: ids{4}},
+		"in sync only on the dead broker":   {isr: ids{1}, lost: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			p := state.Partition{Replicas: ids{1, 2, 3, 4}, Offline: ids{4}, Leader: state.NoLeader}
+			p.ISR, p.ELR = test.isr, test.elr
+			s := down(withFailedDisk(cluster(topicWith("", p))), 1, 2)
+			equal(t, diagnosed(declaring(config.Broker{ID: 1, Dead: true}), s, "partitions_lost") != "", test.lost)
+		})
+	}
+}
+
 func TestLostPartitionsOfASpecialTopicAreNamedApart(t *testing.T) {
 	s := down(cluster(topic("__consumer_offsets", "", ids{4}), topic("a", "", ids{4}, ids{1}), topic("b", "", ids{4})), 4)
 	found := withCode("partitions_lost", findings.Diagnose(declaring(config.Broker{ID: 4, Dead: true}), s))
