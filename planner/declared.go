@@ -178,7 +178,7 @@ func undeclaredMove(c *clusterModel, t *topicModel, action plans.Action, a *plan
 // replicas. It must also leave a broker that is being emptied, or return to brokers whose drain has ended.
 func allowsMoveWithoutRules(c *clusterModel, t *topicModel, a *plans.Assignment, added, removed []state.BrokerID) bool {
 	isBeingEmptied := func(id state.BrokerID) bool {
-		emptiesLogDir := len(c.broker(id).logDirBlocks) > 0
+		emptiesLogDir := slices.ContainsFunc(c.broker(id).logDirBlocks, config.LogDir.Empties)
 		return c.broker(id).drains || emptiesLogDir
 	}
 	hasUndrain := func(id state.BrokerID) bool { return c.config.DeclaredBroker(id).Undrain }

@@ -97,6 +97,19 @@ func TestCordonsMustBeDeclared(t *testing.T) {
 	}
 }
 
+func TestALogDirBlockAllowsMovesOnlyIfItEmptiesItsLogDir(t *testing.T) {
+	d := drain(desired(), 1)
+	d.Unmanaged.Replicas = config.UnmanagedDrain
+	p := planOf(d, cluster(3, 0, topic("t", on(1, 2))))
+	p.Brokers = nil // Judge only the moves, and not the cordon of the drained broker.
+	for drains, want := range map[bool]string{true: "", false: `moves replicas of topic "t"`} {
+		d.Brokers = []config.Broker{{ID: 1, LogDirs: config.LogDirs{{Path: "/a", Drain: drains}}}}
+		if got := planner.Undeclared(d, p); got != want {
+			t.Errorf("drain = %t: got %q, want %q", drains, got, want)
+		}
+	}
+}
+
 func TestUndeclaredTopicsOnlyLeaveBrokersThatDrain(t *testing.T) {
 	d := drain(desired(), 1)
 	d.Unmanaged.Replicas = config.UnmanagedDrain
