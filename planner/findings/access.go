@@ -121,6 +121,9 @@ func remainingAccess(t *plans.AccessTransition, change *plans.AccessChange) []Fi
 
 // stillGrants reports whether another ACL on the same resource grants the revoked access, from a host that both cover.
 func stillGrants(after *state.Authorizer, other, revoked state.ACL) bool {
+	if other.Matches(revoked.Attempt()) && isAllowed(after, revoked) {
+		return true
+	}
 	// Try the revoked access from the host that the other ACL names.
 	access := revoked
 	access.Host = other.Host

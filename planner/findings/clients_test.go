@@ -388,6 +388,19 @@ func TestARevocationWithoutEffectIsNamed(t *testing.T) {
 	}
 }
 
+func TestARangeOfHostsKeepsRevokedAccess(t *testing.T) {
+	revoked := acl("User:a", state.OpRead, "fares")
+	revoked.Host = "10.0.0.5"
+	change := plans.AccessChange{Grantee: config.Grantee{Principal: "User:a"}, Revocations: []state.ACL{revoked}}
+	for hosts, want := range map[string]int{"10.0.0.0/8": 1, "11.0.0.0/8": 0} {
+		other := revoked
+		other.Host = hosts
+		p := &plans.Plan{Access: []plans.AccessChange{change}}
+		found := findingsOfWholePlan(&config.Desired{}, clusterWithACLs(revoked, other), clusterWithACLs(other), p)
+		equal(t, len(withCode("principal_keeps_access", found)), want)
+	}
+}
+
 func TestTheFirstACLOfAResourceIsNamed(t *testing.T) {
 	grants := []state.ACL{acl("User:a", state.OpRead, "f*"), acl("User:a", state.OpWrite, "fares")}
 	for existing, want := range map[string]string{"other": `This plan adds the first ACL to topic "fares"`, "fares": "", "fa*": ""} {
