@@ -36,7 +36,10 @@ func withChange(t state.Topic, c plans.Change) state.Topic {
 		t.Partitions = append(t.Partitions, state.Partition{ID: int32(len(t.Partitions))})
 	}
 	for _, a := range c.Assignments {
-		t.Partitions[a.Partition].Replicas = a.After
+		// A saved plan can be older than a topic that was recreated with fewer partitions.
+		if int(a.Partition) < len(t.Partitions) {
+			t.Partitions[a.Partition].Replicas = a.After
+		}
 	}
 	return t
 }

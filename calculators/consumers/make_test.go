@@ -93,6 +93,14 @@ func TestAnUnreadableGroupHasOnlyItsError(t *testing.T) {
 	}
 }
 
+func TestAMoveOfAMissingPartitionIsIgnored(t *testing.T) {
+	move := plans.Assignment{Partition: 5, After: []state.BrokerID{2}}
+	p := &plans.Plan{Changes: []plans.Change{{Topic: "t", Action: plans.Update, Assignments: []plans.Assignment{move}}}}
+	if got := partitionCount(After(cluster("t", 1), p), "t"); got != 1 {
+		t.Errorf("got %d partitions, want 1", got)
+	}
+}
+
 func TestAPlanCreatesGrowsAndDeletes(t *testing.T) {
 	one := []state.BrokerID{1}
 	before := cluster("grows", 1)
