@@ -128,7 +128,7 @@ func (r *Reading) predict(out *Group, g *state.Group, resized []Topic) {
 			deleted = append(deleted, t.Topic)
 		}
 	}
-	if len(deleted) > 0 && len(out.Forecasts) > 0 {
+	if len(deleted) > 0 {
 		names := phrase.List("%s", deleted)
 		note := "Members still read topics that the plan deletes: " + names + ". Stop or change them first."
 		out.Notes = append(out.Notes, note)

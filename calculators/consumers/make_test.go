@@ -86,6 +86,15 @@ func TestAServerAssignedGroupIsPredictedForAGivenAssignor(t *testing.T) {
 	}
 }
 
+func TestADeletedTopicIsNamedWithoutAForecast(t *testing.T) {
+	g := group(func(g *state.Group) { g.Type, g.Assignor = state.ConsumerGroup, "uniform" })
+	r := &Reading{Before: cluster("t", 1, 2), After: cluster("u", 1), Groups: []state.Group{g}, Errors: []error{nil}}
+	const want = "the plan deletes: t."
+	if notes := strings.Join(Make(r).Groups[0].Notes, " "); !strings.Contains(notes, want) {
+		t.Errorf("got %q, want %q in it", notes, want)
+	}
+}
+
 func TestAnUnreadableGroupHasOnlyItsError(t *testing.T) {
 	g := describeGroup(group(func(*state.Group) {}), errors.New("may not"))
 	if g.Error != "may not" || len(g.Members) > 0 || g.Now != nil {
