@@ -166,6 +166,7 @@ func addStayingReplica(c *clusterModel, l *layout, t *topicModel, p *state.Parti
 		left := max(0, size-p.Future[id].Bytes)
 		dir.Used -= size
 		dir.Leaving += size
+		l.before(future).used += size - left
 		future.Used += left
 		move := l.move(tp, dir, future, state.Size{Bytes: left, Known: p.Size.Known})
 		move.InFlight = true

@@ -109,6 +109,16 @@ func TestACopyGoesToTheLogDirWithMostSpace(t *testing.T) {
 	}
 }
 
+func TestALogDirWithoutReportedSizesCountsItsFutureReplicas(t *testing.T) {
+	s := withLogDirs(cluster(1, 0, storedOn("t", 1, 100)), 1, 0, 0)
+	s.Broker(1).LogDirs = []state.LogDir{{Path: "/a"}, {Path: "/b"}}
+	s.Topics[0].Partitions[0].Future = map[state.BrokerID]state.FutureReplica{1: {Path: "/b", Bytes: 90 * gigabyte}}
+	p := planOf(declareBroker(desired(), config.Broker{ID: 1, Disk: 2000 * gigabyte}), s)
+	if got := p.Brokers[0].LogDirs[1]; got.UsedBefore != 90*gigabyte || got.UsedAfter != 100*gigabyte {
+		t.Errorf("got %+v, want 90 GB before and 100 GB after", got)
+	}
+}
+
 func TestADrainOfABrokersOnlyLogDirNamesWhatStays(t *testing.T) {
 	s := withFreeSpace(cluster(2, 0, storedOn("theirs", 1, 100)), 900)
 	d := declareBroker(desired(), config.Broker{ID: 1, LogDirs: config.LogDirs{{Path: "/data", Drain: true}}})
