@@ -72,6 +72,12 @@ func TestDisksThatCouldFillDuringAPause(t *testing.T) {
 		"These disks could fill during the pause: broker 2 (400 GB free); Copies continue to broker 4, whose free space is unknown")
 }
 
+func TestAPauseWarnsOfCopiesOfUnknownSize(t *testing.T) {
+	s := cluster(topicWith("", state.Partition{Replicas: ids{1, 2}, Adding: ids{2}, ISR: ids{1}, Leader: 1}))
+	f := only(t, "disk_unchecked", findings.UnguardedDisks(declaring(), s, time.Hour))
+	equal(t, f.Summary, "Copies of unknown size continue to broker 2")
+}
+
 func TestTriageNamesALowerMinISRUnlessEligibleLeadersAreNeeded(t *testing.T) {
 	refusing := state.Partition{Replicas: ids{1, 2, 3}, ISR: ids{3}, Leader: 3}
 	offline := state.Partition{Replicas: ids{1, 2}, ELR: ids{2}, Leader: state.NoLeader}

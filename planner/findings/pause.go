@@ -11,7 +11,8 @@ import (
 )
 
 // UnguardedDisks names the disks that could fill during a pause of the given length, while no run watches them. It
-// assumes that all copies in progress finish. It also names each broker that receives a copy, if its space is unknown.
+// assumes that all copies in progress finish. It also names each broker that receives a copy, if its space or the
+// size of the copy is unknown.
 func UnguardedDisks(d *config.Desired, s *state.Snapshot, length time.Duration) (found []Finding) {
 	forecast := state.NewDiskForecast(s, s, d.DiskOf)
 	var filling []string
@@ -32,16 +33,27 @@ func UnguardedDisks(d *config.Desired, s *state.Snapshot, length time.Duration) 
 				"Watch them, and cancel any copies to them.",
 		})
 	}
-	var unknown []state.BrokerID
+	var unknownSpace, unknownSize []state.BrokerID
 	lacksForecast := func(id state.BrokerID) bool { return forecast.Broker(id) == nil }
 	for _, p := range s.Partitions {
-		unknown = state.Union(unknown, lists.Filter(p.Adding, lacksForecast)...)
+		unknownSpace = state.Union(unknownSpace, lists.Filter(p.Adding, lacksForecast)...)
+		if !p.Size.Known {
+			unknownSize = state.Union(unknownSize, p.Adding...)
+		}
 	}
-	if len(unknown) > 0 {
+	const advice = "ballast does not check the disks during the pause. Watch them, or cancel the copies."
+	if len(unknownSpace) > 0 {
 		found = append(found, Finding{
 			Code:    "disk_unchecked",
-			Summary: "Copies continue to " + phrase.Brokers(unknown) + ", whose free space is unknown",
-			Detail:  "ballast does not check the disks during the pause. Watch them, or cancel the copies.",
+			Summary: "Copies continue to " + phrase.Brokers(unknownSpace) + ", whose free space is unknown",
+			Detail:  advice,
+		})
+	}
+	if others := state.Without(unknownSize, unknownSpace); len(others) > 0 {
+		found = append(found, Finding{
+			Code:    "disk_unchecked",
+			Summary: "Copies of unknown size continue to " + phrase.Brokers(others),
+			Detail:  advice,
 		})
 	}
 	return found
