@@ -119,6 +119,13 @@ func TestALogDirWithoutReportedSizesCountsItsFutureReplicas(t *testing.T) {
 	}
 }
 
+func TestAMergeIgnoresTheKeysOfALogDirOutsideItsScope(t *testing.T) {
+	s := withLogDirs(cluster(2, 0, storedOn("t", 1, 100)), 1, 900, 900)
+	d := declareBroker(desired(), config.Broker{ID: 1, LogDirs: config.LogDirs{{Path: "/a", Drain: true, Dead: true}}})
+	noErrors(t, merged(d, s, plans.BrokerKey(1, plans.FieldDrain, "/a")))
+	diagnostic(t, merged(d, s, plans.BrokerKey(1, plans.FieldDead, "/a")), "log_dir_alive")
+}
+
 func TestADrainOfABrokersOnlyLogDirNamesWhatStays(t *testing.T) {
 	s := withFreeSpace(cluster(2, 0, storedOn("theirs", 1, 100)), 900)
 	d := declareBroker(desired(), config.Broker{ID: 1, LogDirs: config.LogDirs{{Path: "/data", Drain: true}}})

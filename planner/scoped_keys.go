@@ -103,6 +103,8 @@ func brokerWithin(scope plans.Scope, b config.Broker) config.Broker {
 	var dirs config.LogDirs
 	for _, dir := range b.LogDirs {
 		if has(plans.FieldDrain, dir.Path) || has(plans.FieldDead, dir.Path) {
+			dir.Drain = dir.Drain && has(plans.FieldDrain, dir.Path)
+			dir.Dead = dir.Dead && has(plans.FieldDead, dir.Path)
 			dirs = append(dirs, dir)
 		}
 	}
