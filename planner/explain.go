@@ -76,18 +76,19 @@ func Explain(d *config.Desired, s *state.Snapshot, o Options, name string, parti
 		return nil, fmt.Errorf(format, d.Cluster.HostedLine())
 	}
 	r := &diagnostics{}
+	s = withInheritedCopies(s, o.InheritedCopies)
 	if o.WhatIf {
 		s, _ = withFutureBrokers(d, s)
 	}
 	scope, _ := ScopeOf(d, s, o)
 	c, topics := newScopedModel(d, s, scope)
+	c.ours, c.inheritedCopies = o.Ours, o.InheritedCopies
 	findOverflow(c, topics)
 	if !checkCluster(c, r) || !checkSites(c, topics, r) {
 		return nil, fmt.Errorf("nothing can be planned, so there is nothing to explain: %s", r.list[0].Summary)
 	}
 	validateTopics(c, topics, o.Refused, r)
-	place(c, topics)
-	planChanges(c, topics)
+	planTopics(c, topics, newPlan(d, s, o), o, r)
 	t := &topicModel{} // An unknown topic matches none of the cases below.
 	if i := slices.IndexFunc(topics, func(t *topicModel) bool { return t.name == name }); i >= 0 {
 		t = topics[i]

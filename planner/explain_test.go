@@ -25,6 +25,25 @@ func alternativeFor(t *testing.T, r planner.ExplainedReplica, id int) planner.Al
 	return planner.Alternative{}
 }
 
+func TestAnExplanationFollowsThePlanThatRevertsADrain(t *testing.T) {
+	s := cluster(3, 0, topic("t", on(1, 3, 2)))
+	moving := &s.Topics[0].Partitions[0]
+	moving.Adding, moving.Removing, moving.ISR = on(3), on(2), on(1, 2)
+	d := declareBroker(desired(declaredTopic("t", 1, 2)), config.Broker{ID: 2, Undrain: true})
+	o := planner.Options{
+		Scope: plans.OnlyKeys([]plans.Key{plans.BrokerKey(2, plans.FieldDrain, "")}),
+		Ours:  func(state.TopicPartition, []state.BrokerID) bool { return true },
+	}
+	want := change(t, planner.Make(d, s, o), "t").Assignments[0].After
+	e, err := planner.Explain(d, s, o, "t", 0)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if !slices.Equal(e.After, want) {
+		t.Errorf("the explanation has brokers %v, but the plan has %v", e.After, want)
+	}
+}
+
 func TestAnExplanationNamesTheRuleOrTheCostOfEveryOtherBroker(t *testing.T) {
 	// Brokers 1, 4 are in rack a, 2, 5 in b, 3, 6 in c; 6 drains.
 	s := cluster(6, 3, topic("full", on(5), on(5)), topic("t", on(1, 6, 2)))
