@@ -52,6 +52,9 @@ func Drift(ctx context.Context, o Options) (r *drift.Report, compared bool) {
 	} else if unfinished != nil && canResume(declared, unfinished, seen.snapshot) {
 		r.SuggestResume(unfinished)
 	}
+	if unfinished != nil && len(ws.Journal.LastRead().Settings) > 0 {
+		r.FinishApply = ws.Journal.LastRead().NextCommand(seen.snapshot)
+	}
 	return r, true
 }
 

@@ -356,6 +356,10 @@ var remedyCases = []remedyCase{
 		setup: steps(foreignMove, settingOnBroker(4, state.FollowerRate, "5000000")),
 	},
 	{purpose: "To remove them", command: "drift", setup: steps(settingOnBroker(4, state.FollowerRate, "5000000"))},
+	{
+		purpose: "First finish the apply that has stopped", command: "drift", onlyCalm: "it has its own unfinished apply",
+		setup: steps(stoppedApply, unstalling, awaitingMove),
+	},
 	{purpose: "If no move needs them, run", command: applyAll, setup: steps(settingOnBroker(4, state.FollowerRate, "5000000"))},
 	{
 		purpose: "To remove what is left over", command: "plan",

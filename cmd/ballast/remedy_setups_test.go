@@ -121,6 +121,13 @@ func stalling(r *remote) { r.StallMove("orders", 0) }
 
 func unstalling(r *remote) { r.ResumeMove("orders", 0) }
 
+// awaitingMove advances the simulated clock until orders-0 has moved.
+func awaitingMove(r *remote) {
+	for r.Snapshot().Topic("orders").Partitions[0].InFlight() {
+		time.Sleep(time.Second)
+	}
+}
+
 // stoppedApply leaves an unfinished apply, whose copy of orders-0 stands still.
 func stoppedApply(r *remote) {
 	r.declareIn("", movesOrders)

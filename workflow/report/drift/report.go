@@ -4,6 +4,7 @@ import (
 	"ballast/apply/journal"
 	"ballast/config"
 	"ballast/config/diag"
+	"ballast/internal/phrase"
 	"ballast/planner/findings"
 	"ballast/planner/plans"
 	"ballast/state"
@@ -32,6 +33,9 @@ type Report struct {
 	Transient []Item `json:"transient"`
 	// Leftovers has settings that maintenance may have left behind. Apply does not remove them.
 	Leftovers []Item `json:"leftovers"`
+	// FinishApply is the command that continues a stopped apply which still has throttles, or nil.
+	// `ballast throttle clear` would keep those throttles.
+	FinishApply phrase.Command `json:"-"`
 	// Exempt has the differences that do not count as drift, because the files exclude them or the declared
 	// state is impossible. An example is another leader for a partition with a single replica.
 	Exempt []Item `json:"exempt,omitempty"`

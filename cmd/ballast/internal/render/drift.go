@@ -34,9 +34,7 @@ func Drift(w io.Writer, r *drift.Report, o layout.Options) error {
 		writeDifferences(t, "Differences", r.Durable, layout.Yellow)
 		writeBlocked(t, r.Blocked)
 		writePending(t, r.Pending)
-		for _, same := range lists.GroupBy(r.Leftovers, func(i drift.Item) drift.Kind { return i.Kind }) {
-			writeDifferences(t, leftoverTitles[same[0].Kind], same, layout.Yellow)
-		}
+		writeLeftovers(t, r)
 		writeDifferences(t, "Temporary differences", temporary, layout.Dim)
 		writeDifferences(t, "Left unchanged", r.Exempt, layout.Dim)
 		writeUndeclared(t, r.Undeclared)
@@ -65,7 +63,10 @@ func writeRecurringWarnings(t *layout.Writer, list []diag.Diagnostic) {
 	t.Blank()
 }
 
-func writeDifferences(t *layout.Writer, title string, items []drift.Item, colour layout.Style) {
+// writeDifferences writes a section of the report, unless it has no items. The remedies apply to all its items.
+func writeDifferences(
+	t *layout.Writer, title string, items []drift.Item, colour layout.Style, remedies ...diag.Remedy,
+) {
 	if len(items) == 0 {
 		return
 	}
@@ -85,10 +86,26 @@ func writeDifferences(t *layout.Writer, title string, items []drift.Item, colour
 		t.Remedies("    ", item.Remedies...)
 	}
 	t.Folded("  ", len(items)-n, "item")
-	if items[0].Kind == drift.Throttle {
-		t.Command("  To remove them", phrase.ClearThrottlesCommand)
-	}
+	t.Remedies("  ", remedies...)
 	t.Blank()
+}
+
+func writeLeftovers(t *layout.Writer, r *drift.Report) {
+	for _, items := range lists.GroupBy(r.Leftovers, func(i drift.Item) drift.Kind { return i.Kind }) {
+		kind := items[0].Kind
+		var remedies []diag.Remedy
+		if kind == drift.Throttle {
+			remedies = append(remedies, throttleRemedy(r))
+		}
+		writeDifferences(t, leftoverTitles[kind], items, layout.Yellow, remedies...)
+	}
+}
+
+func throttleRemedy(r *drift.Report) diag.Remedy {
+	if r.FinishApply != nil {
+		return diag.Remedy{Purpose: "First finish the apply that has stopped", Command: r.FinishApply, Continues: true}
+	}
+	return diag.Remedy{Purpose: "To remove them", Command: phrase.ClearThrottlesCommand}
 }
 
 var leftoverTitles = map[drift.Kind]string{
