@@ -110,6 +110,8 @@ var (
 	crash = regexp.MustCompile(`panic:|fatal error:|bug\s+in\s+ballast|is\s+not\s+safe\s+to\s+apply`)
 	// movesContinue finds the words of a run that leaves the work of earlier runs unfinished.
 	movesContinue = regexp.MustCompile(`(?m)^Stopped:|of an earlier run still in progress`)
+	// afterDeclaration finds a command that applies only after an edit, such as declaring a broker dead.
+	afterDeclaration = regexp.MustCompile(`}\s+Then run: .*`)
 	// advisedCommand finds a command that ends a line, and that would finish or repair something.
 	advisedCommand = regexp.MustCompile(`(?m)(?:: |^\s+)ballast ((?:apply|elect|throttle clear)\b.*)$`)
 )
@@ -127,6 +129,7 @@ func lineWith(pattern *regexp.Regexp, output string) string {
 
 // adviceIn returns the arguments of the last command that the output advises, or "".
 func adviceIn(output string) string {
+	output = afterDeclaration.ReplaceAllString(output, "")
 	matches := advisedCommand.FindAllStringSubmatch(output, -1)
 	if len(matches) == 0 {
 		return ""

@@ -26,7 +26,7 @@ func ConfirmedByOthers[T any](s *Session, items []T, topicOf func(T) string) []T
 	})
 }
 
-// confirmedTopics returns the topics whose ISRs two brokers confirm. It returns none if any request fails.
+// confirmedTopics returns the topics whose ISRs two brokers confirm. It returns none if too few answer.
 func confirmedTopics(s *Session, topics []string) map[string]bool {
 	confirmed := map[string]bool{}
 	for chunk := range slices.Chunk(lists.SortedUnique(topics), maxCrossCheckTopics) {
