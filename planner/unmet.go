@@ -196,12 +196,13 @@ func whyLeaderWaits(c *clusterModel, t *topicModel, p *state.Partition) hindranc
 	}
 	rules := &t.rules.Partitions[p.ID]
 	hasBrokerDown := len(c.alive(t.after[p.ID])) < len(t.after[p.ID])
+	isOutOfSync := func(id state.BrokerID) bool { return slices.Contains(rules.OutOfISR, c.broker(id).index) }
 	switch {
 	case t.hasObservers:
 		return hindrance{plans.Exempt, whyUnchanged(c, t, p).why}
 	case rules.Frozen, hasBrokerDown:
 		return hindrance{plans.Temporary, whyUnchanged(c, t, p).why}
-	case len(rules.OutOfISR) > 0:
+	case slices.ContainsFunc(t.after[p.ID], isOutOfSync):
 		return hindrance{plans.Temporary, outOfSync.why}
 	}
 	return hindrance{}

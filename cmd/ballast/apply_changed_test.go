@@ -379,6 +379,12 @@ func TestNoCordonStaysPendingForABrokerThatNeverComesBack(t *testing.T) {
 	})
 }
 
+func TestALeaderRuleDoesNotWaitForAReplicaThatTheMergeRemoves(t *testing.T) {
+	b := newBranch(t, topicA)
+	b.must(b.box.StopBroker(2))
+	b.merge(exitDone, "copied", topicWith("a", "leaders { brokers = [1] }")+`broker "2" { dead = true }`)
+}
+
 func TestAMergeEndsADemotionOnceThePauseIsOver(t *testing.T) {
 	b := newBranch(t, topicA)
 	topics := topicA + topicWith("c", "partitions = 10", "replication_factor = 3")
