@@ -111,7 +111,7 @@ type transfers struct {
 	maxWriteRate int64
 	// urgency is that of the most urgent large copy.
 	urgency Urgency
-	// reservedFor keeps large copies of a lower urgency from starting.
+	// reservedFor keeps large copies of a lower urgency from starting. A running emergency raises it to its own urgency.
 	reservedFor Urgency
 }
 
@@ -237,17 +237,21 @@ func (w *Window) reserveBrokers(moves []*Move, started []int) {
 func (w *Window) startAlike(waiting []*Move) (chosen []int) {
 	candidates := w.withFreeSlots(waiting)
 	isEmergency := waiting[0].Urgency().IsEmergency()
-	// isBusy caches the brokers that are not underused.
-	isBusy := make([]bool, len(w.in))
-	isUnderused := func(b int32) bool {
-		if !isBusy[b] {
-			isBusy[b] = !w.isUnderused(b)
+	// isUnderused is slow. So a busy broker is checked again only after one of its senders has started another copy.
+	isKnownBusy := make([]bool, len(w.in))
+	canTakeMore := func(b int32) bool {
+		if isKnownBusy[b] {
+			return false
 		}
-		return !isBusy[b]
+		if w.isUnderused(b) {
+			return true
+		}
+		isKnownBusy[b] = true
+		return false
 	}
 	const alreadyStarted = -1
 	// The first pass starts copies to idle brokers, and the second to underused ones.
-	passes := []func(int32) bool{w.isIdle, isUnderused}
+	passes := []func(int32) bool{w.isIdle, canTakeMore}
 	for _, needsCopy := range passes {
 		for at, i := range candidates {
 			isFull := w.partitions >= w.Partitions
@@ -266,7 +270,7 @@ func (w *Window) startAlike(waiting []*Move) (chosen []int) {
 				candidates[at] = alreadyStarted
 				chosen = append(chosen, i)
 				for _, b := range w.receiversOf(m.Source) {
-					isBusy[b] = false // The sender now has less bandwidth for each receiver.
+					isKnownBusy[b] = false // The sender now has less bandwidth for each receiver.
 				}
 			}
 		}
@@ -320,6 +324,7 @@ func (w *Window) bytesPerRound(b int32) int64 { return int64(w.rate(b) * w.round
 // getsExtraSlot reports whether an emergency can take the extra slot of all its receivers. Each broker has one
 // such slot beyond its limits, so that an emergency need not wait for hours behind a less urgent copy.
 func (w *Window) getsExtraSlot(m *Move) bool {
+	// An emergency reserves its brokers when it starts. So a reservation that is as urgent as m occupies the slot.
 	isTaken := func(b int32) bool { return w.in[b].reservedFor >= m.Urgency() }
 	return len(m.To) > 0 && !slices.ContainsFunc(m.To, isTaken)
 }

@@ -29,8 +29,8 @@ type keptSpace struct {
 	all, emergencies int64
 }
 
-// These turns come after those of all planned copies: first the moves between log dirs, and last any copy that goes
-// into another log dir than planned.
+// These turns come after those of all planned copies: first the moves between log dirs, and last a copy that tries
+// another log dir because its planned one is too full.
 const (
 	logDirMoveTurn = math.MaxInt - 1
 	unplannedTurn  = math.MaxInt
@@ -93,6 +93,7 @@ func (d *Disks) Choose(c Copy) (dir *LogDir, hasSpace bool) {
 	case !d.CanChoose(c.Broker):
 		dir = slices.MinFunc(open, d.compareUnclaimed)
 	case dir == nil || !dir.Open():
+		// The copy has no log dir of its own to wait for, so it keeps its turn.
 		dir = slices.MaxFunc(open, d.compareUnclaimed)
 	case !d.hasSpace(dir, c, c.Turn):
 		// In another log dir than planned, the copy comes last: it must not take the space of the copies planned there.

@@ -46,8 +46,10 @@ func isSameMove(planned, recorded *plans.Move) bool {
 // before it is replaced, which changes what is left to copy.
 func (k *Reassign) followEarlier(m *move, p *state.Partition) {
 	m.replacement = k.replacementOf(m, p)
-	sources := m.Move.Before
-	if m.replacesEarlier() || !p.InFlight() {
+	var sources []state.BrokerID
+	if waitsForRunningMove := p.InFlight() && !m.replacesEarlier(); waitsForRunningMove {
+		sources = m.Move.Before // The plan expects the running move to end on these brokers.
+	} else {
 		sources = k.originOf(m.Partition())
 	}
 	if !state.SameSet(sources, m.sources) {
@@ -113,15 +115,22 @@ func (k *Reassign) retargetOf(m *move) journal.Retarget {
 }
 
 // sharesRecord reports whether the journal's record of a finished move is still needed for the other move of its
-// partition. One record stands for both if a retarget got no answer.
+// partition. The journal has one record per partition, so a move and its replacement share it.
 func (k *Reassign) sharesRecord(m *move) bool {
-	if m.later == nil { // The other move, if there is one, is the earlier move.
-		return k.isEarlierRunning(m)
+	if m.later != nil {
+		return k.hasTakenOverRecord(m.later)
 	}
-	if m.later.Status == step.Succeeded {
-		return startedByBallast(k.session, m.later.Task)
+	return k.isEarlierRunning(m)
+}
+
+// hasTakenOverRecord reports whether ballast has submitted the replacement of a move. From then on, the record
+// describes the replacement.
+func (k *Reassign) hasTakenOverRecord(replacement *move) bool {
+	if replacement.Status == step.Succeeded {
+		// A task also succeeds if somebody else has done its work.
+		return startedByBallast(k.session, replacement.Task)
 	}
-	return m.later.Status == step.Submitted
+	return replacement.Status == step.Submitted
 }
 
 // replacementGate closes if the earlier move of a partition cannot be replaced safely.
