@@ -218,7 +218,7 @@ func (s *story) waitsForTheQuota(admin *kadm.Client) {
 	s.put("new.hcl", blocks.String())
 	out := s.ballast(exitDone, "apply", "-auto-approve")
 	s.Log(out)
-	if !strings.Contains(out, "Waiting for the quota controller_mutation_rate") {
+	if !strings.Contains(out, "Waiting for the quota controller_mutation_rate") || strings.Contains(out, "to answer CreateTopics") {
 		s.Error("apply does not say that it waits for the quota")
 	}
 }

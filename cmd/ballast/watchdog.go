@@ -55,6 +55,7 @@ type watchdog struct {
 	lastOutput time.Time // when the command last printed something
 	lastReport time.Time // when the watchdog last printed its own line
 	isPaused   bool
+	hasPrinted bool
 	// isMidLine is true if standard error ends in an unfinished line, such as a progress bar.
 	isMidLine bool
 }
@@ -126,6 +127,10 @@ func (w *watchdog) dueMessage() string {
 	if silence < slowWait || reportedRecently {
 		return ""
 	}
+	// At its start, a command gives up on a missing controller within 30 seconds. That error should come first.
+	if !w.hasPrinted && silence < maxSilence {
+		return ""
+	}
 	wait, isWaiting := w.tracker.Oldest()
 	if isWaiting && time.Since(wait.Since) >= slowWait {
 		return fmt.Sprintf("Waiting for %s (%s so far)", wait.What, phrase.Round(time.Since(wait.Since)))
@@ -153,6 +158,7 @@ func (s *watchedStream) Write(text []byte) (int, error) {
 	defer w.mutex.Unlock()
 	n, err := s.stream.Write(text)
 	w.lastOutput = time.Now()
+	w.hasPrinted = true
 	if s.isStderr {
 		w.isMidLine = !bytes.HasSuffix(text, []byte("\n"))
 	}

@@ -41,7 +41,11 @@ func waitForBroker(ctx context.Context, length time.Duration) {
 }
 
 func TestNoCommandIsSilentForAMinute(t *testing.T) {
-	hang := func(c *cli.Context) { waitForBroker(c.Context, time.Minute) }
+	hangAtStart := func(c *cli.Context) { waitForBroker(c.Context, time.Minute) }
+	hang := func(c *cli.Context) {
+		fmt.Fprintln(c.App.Writer, "started")
+		waitForBroker(c.Context, time.Minute)
+	}
 	crawl := func(c *cli.Context) {
 		for range 10 {
 			waitForBroker(c.Context, 9*time.Second)
@@ -65,6 +69,7 @@ func TestNoCommandIsSilentForAMinute(t *testing.T) {
 		want        string
 	}{
 		"one slow answer":          {"ballast plan", hang, reportsHang},
+		"before any output":        {"ballast plan", hangAtStart, "Waiting for broker 3 (40s so far)\n"},
 		"many slow answers":        {"ballast plan", crawl, "Still working after 40s\nStill working after 1m20s\n"},
 		"other output":             {"ballast plan", hangButPrint, ""},
 		"a progress bar":           {"ballast apply", hangAfterBar, "50%\n" + reportsHang},
