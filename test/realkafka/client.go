@@ -84,11 +84,10 @@ func (c *Cluster) Reset(ctx context.Context) error {
 			return err
 		}
 	}
-	listed, err := admin.ListTopics(ctx)
-	if err != nil || len(listed) == 0 {
+	topics, err := c.listTopics(ctx)
+	if err != nil || len(topics) == 0 {
 		return err
 	}
-	topics := listed.Names()
 	c.client.PurgeTopicsFromClient(topics...) // a new topic of the same name has another id
 	// Brokers apply changes in order, so a broker that shows the topics as deleted has also dropped the ACLs.
 	if deleted, err := admin.DeleteTopics(ctx, topics...); err != nil || deleted.Error() != nil {
@@ -102,6 +101,20 @@ func (c *Cluster) Reset(ctx context.Context) error {
 		}
 		return nil
 	})
+}
+
+// listTopics returns all topics but Kafka's own. Unlike kadm, it never answers from a cache.
+func (c *Cluster) listTopics(ctx context.Context) (names []string, err error) {
+	m, err := kmsg.NewPtrMetadataRequest().RequestWith(ctx, c.client)
+	if err != nil {
+		return nil, err
+	}
+	for _, t := range m.Topics {
+		if !t.IsInternal {
+			names = append(names, *t.Topic)
+		}
+	}
+	return names, nil
 }
 
 // metadataCheck returns what is still wrong in a response, or nil.
