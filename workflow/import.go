@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"ballast/apply/temporary"
 	"ballast/config"
@@ -252,6 +253,7 @@ func (ws *workspace) readLiveForImport(ctx context.Context, isNew bool) (*state.
 	if err := ws.dial(ctx); err != nil {
 		return nil, err
 	}
+	began := time.Now()
 	snap, err := ws.readWithAccessAndValues(ctx)
 	if err != nil {
 		return nil, ReadError(ctx, err)
@@ -264,7 +266,7 @@ func (ws *workspace) readLiveForImport(ctx context.Context, isNew bool) (*state.
 	if err := ws.openJournal(ctx, nil); err != nil {
 		return nil, err
 	}
-	recorded, err := ws.Journal.Read(ctx)
+	recorded, err := ws.Journal.ReadAsOf(ctx, began)
 	if err != nil {
 		ws.Options.Reporter.Notice("Warning: cannot read the journal: " + phrase.Safe(err.Error()) +
 			"\nIf an apply is running, check min_insync_replicas in the result.")

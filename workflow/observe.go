@@ -133,6 +133,7 @@ func (seen *observation) readLive(ctx context.Context, ws *workspace, t *traffic
 	if err := ws.openForPlan(ctx); err != nil {
 		return err
 	}
+	began := time.Now()
 	snap, err := ws.readCluster(ctx, t, seen.options)
 	if err != nil {
 		return ReadError(ctx, err)
@@ -140,7 +141,7 @@ func (seen *observation) readLive(ctx context.Context, ws *workspace, t *traffic
 	if err := ws.addNeededParts(ctx, snap, extra); err != nil {
 		return ReadError(ctx, err)
 	}
-	recorded, journalErr := ws.Journal.Latest(ctx)
+	recorded, journalErr := ws.Journal.ReadAsOf(ctx, began)
 	if ctx.Err() != nil {
 		return diag.Interrupted()
 	}

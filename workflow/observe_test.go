@@ -5,6 +5,7 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -103,4 +104,57 @@ func TestAPlanNamesTheProgramThatHasMadeIt(t *testing.T) {
 	ws.Options.Tool = "ballast 1.2.3"
 	useSnapshot(t, ws, snapshotOf())
 	expectText(t, "the tool", Plan(t.Context(), ws.Options).Plan.Tool, ws.Options.Tool)
+}
+
+func TestAMoveThatEndsWhileAPlanReadsTheClusterIsStillBallasts(t *testing.T) {
+	moves := []plans.Move{{Topic: "a", Before: []state.BrokerID{1}, After: []state.BrokerID{2}}}
+	nextMoves := []plans.Move{{Topic: "a", Before: []state.BrokerID{2}, After: []state.BrokerID{3}}}
+	submit := func(moves []plans.Move) journal.Record {
+		return journal.Record{Kind: journal.KindWrite, Write: &journal.Write{Op: journal.Op(plans.Reassign), Moves: moves}}
+	}
+	ended := journal.Record{Kind: journal.KindEnded, Moves: moves}
+	for name, c := range map[string]struct {
+		before, meanwhile []journal.Record
+		isOurs            bool
+	}{
+		"it ends":                  {meanwhile: []journal.Record{ended}, isOurs: true},
+		"its run ends, too":        {meanwhile: []journal.Record{ended, {Kind: journal.KindEnd}}, isOurs: true},
+		"the next move follows it": {meanwhile: []journal.Record{ended, submit(nextMoves)}, isOurs: true},
+		"another move replaces it": {meanwhile: []journal.Record{submit(nextMoves)}, isOurs: true},
+		"it was cancelled earlier": {before: []journal.Record{{Kind: journal.KindLost, Moves: moves}}, isOurs: false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			ws := workspaceOf(t, prodBlock+`topic "a" { ignore_config = ["*"] }`)
+			snap := snapshotOf("a")
+			snap.Brokers = append(snap.Brokers, state.Broker{ID: 2, Host: "kafka-2", Port: 9092, Alive: true})
+			box := useCluster(t, ws, snap)
+			box.StallMove("a", 0)
+			must(t, box.ForeignReassignment("a", 0, 2))
+
+			log, err := journal.OpenFile(ws.Options.Dir, snap.ClusterID)
+			must(t, err)
+			run := journal.Open(log, snap.ClusterID)
+			defer run.Close()
+			must(t, run.Lock(t.Context(), Holder("apply")))
+			write := func(records ...journal.Record) {
+				for _, r := range records {
+					r.At = time.Now()
+					if err := run.Append(t.Context(), r); err != nil {
+						t.Error(err)
+					}
+				}
+			}
+			write(submit(moves))
+			write(c.before...)
+			box.InjectFault(sandbox.Fault{Key: kmsg.DescribeLogDirs.Int16(), Times: 1, Only: func(kmsg.Request) bool {
+				write(c.meanwhile...)
+				return true
+			}})
+
+			inFlight := Plan(t.Context(), ws.Options).Plan.InFlight
+			if len(inFlight) != 1 || inFlight[0].Ours != c.isOurs {
+				t.Errorf("the moves in progress are %+v, want one with Ours = %t", inFlight, c.isOurs)
+			}
+		})
+	}
 }

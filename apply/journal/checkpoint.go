@@ -95,6 +95,7 @@ func (s *State) progress() *progress {
 		Spent:    s.Spent,
 		Note:     s.Note,
 		Cancels:  sortedMoves(s.Cancels),
+		Finished: s.finished,
 	}
 	for _, setting := range s.SortedSettings() {
 		if setting.Restored {
@@ -108,9 +109,6 @@ func (s *State) progress() *progress {
 		return p
 	}
 	p.Pace = s.Pace
-	if s.Unfinished() { // Only reports about a running apply use the finished moves.
-		p.Finished = s.finished
-	}
 	p.Ended = slices.SortedFunc(maps.Keys(s.Ended), state.TopicPartition.Compare)
 	for _, request := range slices.SortedFunc(maps.Keys(s.Outcomes), Request.compare) {
 		p.Outcomes = append(p.Outcomes, requestOutcome{request, s.Outcomes[request]})

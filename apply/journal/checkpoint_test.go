@@ -146,9 +146,6 @@ func TestACheckpointAnywhereChangesNothing(t *testing.T) {
 			if s.Complete() {
 				s.Ended, s.Outcomes, s.Pace = nil, nil, nil
 			}
-			if !s.Unfinished() {
-				s.finished = nil
-			}
 			return s
 		}
 		everything := cmp.Exporter(func(reflect.Type) bool { return true })
@@ -276,12 +273,12 @@ func TestAReportSeesWhatHasFinishedWhileItWasRead(t *testing.T) {
 		Record{Kind: KindEnded, At: noon.Add(time.Second), Moves: moves[1:]},
 		Record{Kind: KindReleased, At: noon.Add(2 * time.Second), Released: []temporary.Key{setting.Key}},
 	)
-	seen := s.WithFinishedSince(noon)
+	seen := s.withFinishedSince(noon)
 	if len(seen.Moves) != 1 || seen.SortedMoves()[0].Partition != 1 || seen.Setting(setting.Key) == nil || s.Outstanding() {
 		t.Errorf("the report sees %+v of %+v; want it to see the move of partition 1 and the setting, although nothing is outstanding",
 			seen, s)
 	}
-	if s.add(Record{Kind: KindEnded, At: noon.Add(time.Hour)}); len(s.finished) != 1 {
+	if s.add(Record{Kind: KindEnded, At: noon.Add(time.Hour), Moves: moves[:1]}); len(s.finished) != 1 {
 		t.Errorf("an hour later it remembers %+v, want only the latest record", s.finished)
 	}
 }
@@ -314,7 +311,7 @@ func TestAReportSeesAMoveThatWasCancelledWhileItWasRead(t *testing.T) {
 		Record{Kind: KindWrite, Write: &Write{Op: opReassign, Moves: []plans.Move{move}}},
 		Record{Kind: KindLost, At: noon.Add(time.Second), Moves: []plans.Move{move}},
 	)
-	if !s.WithFinishedSince(noon).OwnsMove(move.Key(), move.After) {
+	if !s.withFinishedSince(noon).OwnsMove(move.Key(), move.After) {
 		t.Error("the report takes the move for another tool's")
 	}
 }
@@ -326,7 +323,7 @@ func TestAReportSeesTheLatestMoveOfAPartition(t *testing.T) {
 		Record{Kind: KindEnded, At: noon.Add(time.Second), Moves: first},
 		Record{Kind: KindWrite, Write: &Write{Op: opReassign, Moves: second}},
 	)
-	if got := s.WithFinishedSince(noon).SortedMoves(); !reflect.DeepEqual(got, second) {
+	if got := s.withFinishedSince(noon).SortedMoves(); !reflect.DeepEqual(got, second) {
 		t.Errorf("it sees %+v", got)
 	}
 }
@@ -339,8 +336,28 @@ func TestAReportSeesFinishedLogDirMovesAlsoAfterACheckpoint(t *testing.T) {
 		Record{Kind: KindEnded, At: noon.Add(time.Second), LogDirMoves: moves},
 	)
 	for name, s := range map[string]*State{"before": running, "after": read(t, logOf(t, running.checkpoint("c1")))} {
-		if seen := s.WithFinishedSince(noon); !seen.HasLogDirMove(moves[0].Request()) || s.Outstanding() {
+		if seen := s.withFinishedSince(noon); !seen.HasLogDirMove(moves[0].Request()) || s.Outstanding() {
 			t.Errorf("%s the checkpoint, it sees %v of %v", name, seen.LogDirMoves, s.LogDirMoves)
+		}
+	}
+}
+
+func TestAReportSeesTheFinishedMovesOfARunThatHasEnded(t *testing.T) {
+	move := plans.Move{Topic: "a", After: []state.BrokerID{1}}
+	records := []Record{
+		planOf(1),
+		{Kind: KindWrite, Write: &Write{Op: opReassign, Moves: []plans.Move{move}}},
+		{Kind: KindEnded, At: noon.Add(time.Second), Moves: []plans.Move{move}},
+		{Kind: KindEnd, At: noon.Add(2 * time.Second)},
+	}
+	next := planOf(1)
+	next.At = noon.Add(3 * time.Second)
+	for name, s := range map[string]*State{
+		"a checkpoint":  read(t, logOf(t, stateAfter(records...).checkpoint("c1"))),
+		"the next plan": stateAfter(append(records, next)...),
+	} {
+		if !s.withFinishedSince(noon).OwnsMove(move.Key(), move.After) {
+			t.Errorf("after %s, the report takes the move for another tool's", name)
 		}
 	}
 }
@@ -357,10 +374,10 @@ func TestANewPlanForgetsTheProgressOfTheLastOne(t *testing.T) {
 		{Kind: KindResume, At: noon.Add(time.Hour)},
 	}
 	for want, s := range map[string]*State{
-		`"interrupted" after 1m0s, 1 cancelled, 1 finished`: stateAfter(records...),
-		`"" after 0s, 0 cancelled, 0 finished`:              stateAfter(append(records, planOf(1))...),
+		`"interrupted" after 1m0s, 1 cancelled`: stateAfter(records...),
+		`"" after 0s, 0 cancelled`:              stateAfter(append(records, planOf(1))...),
 	} {
-		got := fmt.Sprintf("%q after %s, %d cancelled, %d finished", s.Note, s.Spent, len(s.Cancels), len(s.WithFinishedSince(noon).Moves))
+		got := fmt.Sprintf("%q after %s, %d cancelled", s.Note, s.Spent, len(s.Cancels))
 		if got != want {
 			t.Errorf("got %s, want %s", got, want)
 		}

@@ -1,22 +1,24 @@
 package journal
 
 import (
+	"context"
 	"maps"
 	"slices"
 	"time"
 
 	"ballast/apply/temporary"
 	"ballast/planner/plans"
+	"ballast/state"
 )
 
-// Commands such as status and drift read the cluster first and the journal afterwards, without the lock. A
+// Commands such as plan and status read the cluster first and the journal afterwards, without the lock. A
 // move or a throttle that they saw in the cluster can have left the journal in between, and would then
-// look like another tool's. So the state remembers recently finished moves and settings.
+// look like another tool's. So the state remembers recently finished moves and settings, even after their run.
 
 // keepFinished is how long finished items are remembered. Reading a cluster takes less time than this.
 const keepFinished = 2 * time.Minute
 
-// finished holds the moves and settings that one record has removed from the state.
+// finished holds the moves and settings that one record has removed from the state, or replaced.
 type finished struct {
 	At          time.Time           `json:"at"`
 	Moves       []plans.Move        `json:"moves,omitempty"`
@@ -24,35 +26,62 @@ type finished struct {
 	Settings    []temporary.Setting `json:"settings,omitempty"`
 }
 
-// noteFinished remembers the moves and settings that an ended, lost or released record is about to remove. It
-// forgets those that are older than keepFinished.
+// noteFinished remembers the moves and settings that a record is about to remove or replace. It forgets those that
+// are older than keepFinished.
 func (s *State) noteFinished(r Record) {
-	f := finished{At: r.At, Moves: r.Moves, LogDirMoves: r.LogDirMoves}
-	for _, key := range r.Released {
-		if setting := s.Setting(key); setting != nil {
-			f.Settings = append(f.Settings, *setting)
-		}
-	}
 	for len(s.finished) > 0 && r.At.Sub(s.finished[0].At) > keepFinished {
 		s.finished = s.finished[1:]
 	}
-	s.finished = append(s.finished, f)
+	f := finished{At: r.At}
+	switch {
+	case r.Kind == KindEnded, r.Kind == KindLost:
+		f.Moves = r.Moves
+		f.LogDirMoves = r.LogDirMoves
+	case r.Kind == KindWrite && r.Write.Op == opReassign:
+		for _, move := range r.Write.Moves {
+			if replaced, isReplacement := s.Moves[move.Key()]; isReplacement {
+				f.Moves = append(f.Moves, replaced)
+			}
+		}
+	case r.Kind == KindReleased:
+		for _, key := range r.Released {
+			if setting := s.Setting(key); setting != nil {
+				f.Settings = append(f.Settings, *setting)
+			}
+		}
+	}
+	if len(f.Moves)+len(f.LogDirMoves)+len(f.Settings) > 0 {
+		s.finished = append(s.finished, f)
+	}
 }
 
-// WithFinishedSince returns a copy of the state that still has the moves and temporary settings that were
-// removed after the given time. Pass the time at which a read of the cluster began, to get a state that
-// matches that read. Use the copy only for reports.
-func (s *State) WithFinishedSince(since time.Time) *State {
+// ReadAsOf reads the journal for a command that has read the cluster first. Pass the time at which that read began.
+// The result still has the moves and temporary settings that a run has finished since then, so it matches the read.
+// It must not decide a write, unless j holds the lock. ReadAsOf fails as Read does.
+func (j *Journal) ReadAsOf(ctx context.Context, began time.Time) (*State, error) {
+	recorded, err := j.Latest(ctx)
+	if j.locked {
+		return recorded, err // No other run can have finished anything.
+	}
+	return recorded.withFinishedSince(began), err
+}
+
+// withFinishedSince returns a copy of the state that still has the moves and temporary settings that were
+// removed after the given time.
+func (s *State) withFinishedSince(since time.Time) *State {
 	with := *s
 	with.Moves = maps.Clone(s.Moves)
 	with.LogDirMoves = maps.Clone(s.LogDirMoves)
 	with.Settings = maps.Clone(s.Settings)
+	with.finishedMoves = map[state.TopicPartition][]plans.Move{}
 	for _, f := range slices.Backward(s.finished) {
 		if !f.At.After(since) {
 			break
 		}
 		for _, move := range f.Moves {
-			addMissing(with.Moves, move.Key(), move)
+			tp := move.Key()
+			addMissing(with.Moves, tp, move)
+			with.finishedMoves[tp] = append(with.finishedMoves[tp], move)
 		}
 		for _, move := range f.LogDirMoves {
 			addMissing(with.LogDirMoves, move.Request(), move)

@@ -25,8 +25,13 @@ type Retarget struct {
 // false if another tool has since redirected the partition to other replicas. Their order does not
 // matter, since a demotion changes it during the move.
 func (s *State) OwnsMove(tp state.TopicPartition, target []state.BrokerID) bool {
-	m, ok := s.Moves[tp]
-	return ok && (state.SameSet(m.After, target) || state.SameSet(s.Retargets[tp].Earlier, target))
+	latest, isRecorded := s.Moves[tp]
+	if !isRecorded {
+		return false
+	}
+	hasTarget := func(m plans.Move) bool { return state.SameSet(m.After, target) }
+	awaitsRetarget := state.SameSet(s.Retargets[tp].Earlier, target)
+	return hasTarget(latest) || awaitsRetarget || slices.ContainsFunc(s.finishedMoves[tp], hasTarget)
 }
 
 // MoveOf returns a partition's entry in Moves. If a retarget got no answer, and the live partition p still has the

@@ -34,6 +34,11 @@ type State struct {
 	history history
 	// pause is the latest pause, which may have ended.
 	pause *Pause
+	// finished holds the moves and settings that were removed recently, oldest first.
+	finished []finished
+	// finishedMoves is set only in a result of Journal.ReadAsOf. It has the moves that have finished or were replaced
+	// since the given time. A partition can have several, such as the two stages of a repair.
+	finishedMoves map[state.TopicPartition][]plans.Move
 
 	unknownInRecords, unknownInCheckpoint UnknownFields
 
@@ -57,8 +62,6 @@ type State struct {
 	since time.Time
 	// ended is true once the plan has ended. Later records of other commands do not reset it.
 	ended bool
-	// finished holds the moves and settings that were removed recently, oldest first.
-	finished []finished
 
 	// Last is the latest record.
 	Last Record
@@ -119,7 +122,6 @@ func (s *State) begin(b *Begin, at time.Time) {
 	s.Spent = 0
 	s.since = at
 	s.ended = false
-	s.finished = nil
 }
 
 // Unfinished reports whether the journal is about an apply that has not ended.
@@ -172,6 +174,7 @@ func (s *State) add(r Record) {
 	if r.Checkpoint != nil {
 		s.restore(r.Checkpoint)
 	}
+	s.noteFinished(r)
 	switch r.Kind {
 	case KindBegin:
 		s.begin(r.Begin, r.At)
@@ -187,20 +190,17 @@ func (s *State) add(r Record) {
 			s.addAnswer(w, r.Answer)
 		}
 	case KindEnded:
-		s.noteFinished(r)
 		for _, move := range r.Moves {
 			s.forgetMove(move.Key())
 			s.Ended[move.Key()] = true
 		}
 	case KindLost:
-		s.noteFinished(r)
 		for _, move := range r.Moves {
 			s.forgetMove(move.Key())
 			delete(s.Cancels, move.Key())
 			delete(s.Outcomes, MoveRequest(plans.Reassign, move.Topic, move.Partition))
 		}
 	case KindReleased:
-		s.noteFinished(r)
 		for _, key := range r.Released {
 			delete(s.Settings, key)
 		}

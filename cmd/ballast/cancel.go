@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"fmt"
+	"time"
 
 	"github.com/urfave/cli/v2"
 
@@ -67,6 +68,7 @@ func confirmCancel(c *cli.Context, cluster *workflow.Cluster) error {
 	if c.Bool("auto-approve") {
 		return nil
 	}
+	began := time.Now()
 	moves, err := cluster.Client.Reassignments(c.Context)
 	// Go on if ballast lacks the right to list reassignments. apply.Cancel then cancels none of them, so only log
 	// dir moves need confirmation.
@@ -92,7 +94,7 @@ func confirmCancel(c *cli.Context, cluster *workflow.Cluster) error {
 		}
 		return nil
 	}
-	recorded, err := cluster.Journal.Read(c.Context)
+	recorded, err := cluster.Journal.ReadAsOf(c.Context, began)
 	if err != nil {
 		return fail("Cannot read the journal", "%v", err)
 	}

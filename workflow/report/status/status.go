@@ -271,7 +271,7 @@ func (rep *Report) describe(snap *state.Snapshot, d *config.Desired, recorded *j
 // argument began is the time at which the reading of the cluster started.
 func (rep *Report) readJournal(ctx context.Context, j *journal.Journal, began time.Time) *journal.State {
 	rep.Journal = j.Name()
-	recorded, err := j.Read(ctx)
+	recorded, err := j.ReadAsOf(ctx, began)
 	if err != nil {
 		rep.JournalError = err.Error()
 	}
@@ -285,12 +285,7 @@ func (rep *Report) readJournal(ctx context.Context, j *journal.Journal, began ti
 		}
 		rep.Holder = (*Holder)(holder)
 	}
-	if rep.Holder == nil {
-		return recorded
-	}
-	// The snapshot is older than the journal, so it can show moves and throttles that the run has finished
-	// since. Those must still count as ballast's own.
-	return recorded.WithFinishedSince(began)
+	return recorded
 }
 
 func topicsWithLoweredMinISR(recorded *journal.State) (topics []string) {
