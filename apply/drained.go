@@ -13,13 +13,19 @@ import (
 	"ballast/state"
 )
 
+// removalTimeout is how long a run waits for removed replicas to leave the log dirs.
+const removalTimeout = 10 * time.Second
+
 // reportDrained emits an event for each broker that the plan has emptied, and returns the messages of these events. It
 // also warns if such a broker votes in the metadata quorum. Brokers that are not empty are reported in plans.Remainder.
 func reportDrained(s *session.Session, plan *plans.Plan, live *state.Snapshot) (messages []string) {
+	if len(plan.Steps) == 0 {
+		return nil // The brokers were empty before this run.
+	}
 	loads := live.Loads()
 	var drained []plans.Broker
 	for _, b := range plan.Brokers {
-		if b.Drains && len(plan.Steps) > 0 && loads[b.ID].Replicas == 0 {
+		if b.Drains && loads[b.ID].Replicas == 0 {
 			drained = append(drained, b)
 		}
 	}
@@ -67,10 +73,7 @@ func awaitEmptyLogDirs(s *session.Session, id state.BrokerID, deadline time.Time
 	}
 }
 
-// removalTimeout is how long a run waits for removed replicas to leave the log dirs.
-const removalTimeout = 10 * time.Second
-
-// describeDrained describes a broker without replicas, and reports whether nothing is left on it. A broker
+// describeDrained describes a broker that the run has emptied, and reports whether nothing is left on it. A broker
 // that is down counts as empty.
 func describeDrained(s *session.Session, b state.BrokerID) (message string, empty bool) {
 	if !s.View.Alive[b] {
@@ -84,6 +87,14 @@ func describeDrained(s *session.Session, b state.BrokerID) (message string, empt
 		return fmt.Sprintf("Broker %d has no replicas, but its log dirs cannot be read (%v)", b, err), false
 	}
 	left := lists.Map(dirs[0].Replicas, func(r state.ReplicaSize) state.TopicPartition { return r.TopicPartition })
+	isAssigned := func(tp state.TopicPartition) bool {
+		p := s.View.Partition(tp)
+		return p != nil && slices.Contains(p.Replicas, b)
+	}
+	if inUse := lists.Filter(left, isAssigned); len(inUse) > 0 { // For instance, a topic was created meanwhile.
+		return fmt.Sprintf("Broker %d has replicas again: %s. Drain it again before you remove it",
+			b, phrase.List("%s", inUse)), false
+	}
 	if len(left) > 0 {
 		return fmt.Sprintf("Broker %d can be removed, unless it has topics that ballast cannot see. "+
 			"Its log dirs have directories that no visible partition uses: %s",

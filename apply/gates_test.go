@@ -216,6 +216,25 @@ func TestADrainEndsWithALookAtTheLogDirs(t *testing.T) {
 	}
 }
 
+func TestADrainedBrokerThatGetsAReplicaAgainIsNotCalledRemovable(t *testing.T) {
+	t.Parallel()
+	withVoter := func(o *sandbox.Options) { o.Snapshot.Voters = []state.Voter{{ID: 3}} }
+	l := newLabWith(t, withVoter, liveTopic("orders", 20*mb, list(1, 3)), liveTopic("other", 20*mb, list(1, 2)))
+	d := desiredState(50*mb, declaredTopic("orders", 1, 2))
+	d.Brokers = []config.Broker{{ID: 3, Drain: true}}
+	// The warning about the quorum comes after the verification, and before the look at the log dirs.
+	isAboutQuorum := func(e event.Event) bool { return strings.Contains(e.Message, "votes in the metadata quorum") }
+	l.once(isAboutQuorum, func() {
+		broker := state.ConfigResource{Type: state.BrokerResource, Name: "3"}
+		l.must(l.ForeignConfig(broker, state.CordonConfig, nil))
+		l.must(l.ForeignReassignment("other", 0, 1, 3))
+		l.passTime(time.Second)
+		l.must(l.ForeignConfig(broker, state.CordonConfig, new("*")))
+	})
+	l.apply(l.plan(d))
+	l.expectMessage("Broker 3 has replicas again: other-0")
+}
+
 // A run is interrupted while it throttles broker 5, and that broker then stays down for several
 // runs.
 func TestAThrottleOnABrokerThatNeverReturnsHoldsUpNoRun(t *testing.T) {
