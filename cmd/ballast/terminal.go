@@ -1,6 +1,7 @@
 package main
 
 import (
+	"bufio"
 	"cmp"
 	"encoding/json"
 	"fmt"
@@ -82,9 +83,9 @@ func ask(c *cli.Context, question string) (bool, error) {
 	defer resume()
 	answered := make(chan bool, 1)
 	go func() {
-		var answer string
-		_, err := fmt.Fscanln(c.App.Reader, &answer)
-		answered <- err == nil && answer == "yes"
+		// Read the whole line, or the shell would run the rest of it as a command.
+		answer, _ := bufio.NewReader(c.App.Reader).ReadString('\n')
+		answered <- strings.TrimSpace(answer) == "yes"
 	}()
 	select {
 	case yes := <-answered:
