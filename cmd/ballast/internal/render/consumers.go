@@ -57,7 +57,7 @@ func ConsumersMarkdown(w io.Writer, d *consumers.Document) error {
 		return err
 	}
 	const roomForHeading = 100
-	block := layout.Fenced("text", text.String(), layout.MarkdownLimit-roomForHeading)
+	block := layout.Fenced("text", text.String(), layout.MarkdownLimit-roomForHeading, "To see all: -format text")
 	_, err := io.WriteString(w, "### Consumer groups\n\n"+block)
 	return err
 }

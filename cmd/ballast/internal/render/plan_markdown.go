@@ -33,6 +33,9 @@ const (
 	markdownNoticeBytes = 15_000
 )
 
+// toSeeWholePlan ends a part of the comment that was cut.
+const toSeeWholePlan = "The whole plan: ballast show PLAN_FILE"
+
 // Markdown writes a plan as a comment for a pull request. The first line is the same for all plans of a
 // cluster, so that CI can find and replace its previous comment. Only the last line, which has the age of the
 // cluster's state, depends on the argument now.
@@ -75,7 +78,7 @@ func Markdown(w io.Writer, p *plans.Plan, now time.Time) error {
 		}
 		const margin = 100 // These bytes are for the word "text" and the line breaks around the code block.
 		room := layout.MarkdownLimit - b.Len() - len(foot) - margin
-		b.WriteString(layout.Fenced("text", details.String(), room) + "\n")
+		b.WriteString(layout.Fenced("text", details.String(), room, toSeeWholePlan) + "\n")
 	}
 	_, err := io.WriteString(w, b.String()+foot)
 	return err
@@ -112,7 +115,8 @@ func (b *markdown) line(format string, args ...any) {
 func (b *markdown) reviewedBlocks(p *plans.Plan) {
 	if blocks := changedBlocks(p); len(blocks) > 0 {
 		b.line("**This merge changes ballast's own settings:**\n")
-		b.WriteString(layout.Fenced("diff", strings.Join(blockDiff(blocks), "\n"), markdownDiffBytes) + "\n")
+		diff := strings.Join(blockDiff(blocks), "\n")
+		b.WriteString(layout.Fenced("diff", diff, markdownDiffBytes, toSeeWholePlan) + "\n")
 	}
 }
 

@@ -462,7 +462,8 @@ func writeReport(
 	if err := MergeNotes(&result, others, layout.Options{Width: 120, CompleteRemedy: o.CompleteRemedy}); err != nil {
 		return err
 	}
-	b.WriteString(layout.Fenced("text", strings.TrimSpace(result.String()), layout.MarkdownLimit))
+	const toSeeAll = "The output of the run has the whole result."
+	b.WriteString(layout.Fenced("text", strings.TrimSpace(result.String()), layout.MarkdownLimit, toSeeAll))
 	_, err := b.WriteTo(w)
 	return err
 }

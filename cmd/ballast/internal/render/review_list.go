@@ -28,7 +28,7 @@ func (b *markdown) reviewedKeys(p *plans.Plan) listedACLs {
 		return listed
 	}
 	texts := lists.Map(lines, func(line changeLine) string { return line.text })
-	block, isComplete := layout.FencedLines("diff", texts, markdownDiffBytes/2)
+	block, isComplete := layout.FencedLines("diff", texts, markdownDiffBytes/2, toSeeWholePlan)
 	b.line("**This merge changes:**\n")
 	b.WriteString(block + "\n")
 

@@ -133,16 +133,17 @@ const MarkdownLimit = 63_000
 var manyBackticks = regexp.MustCompile("`{20,}")
 
 // Fenced returns text as a Markdown code block, cut to about maxBytes. The fence is longer than any run of
-// backticks in the text, so the text cannot end the block.
-func Fenced(language, text string, maxBytes int) string {
-	block, _ := fenced(language, text, maxBytes)
+// backticks in the text, so the text cannot end the block. If the text is cut, the block ends with the sentence
+// toSeeAll, which says where to find the rest.
+func Fenced(language, text string, maxBytes int, toSeeAll string) string {
+	block, _ := fenced(language, text, maxBytes, toSeeAll)
 	return block
 }
 
 // FencedLines is like Fenced, for lines without line feeds. It also reports for each line whether the block
 // has it in full.
-func FencedLines(language string, lines []string, maxBytes int) (block string, isComplete []bool) {
-	block, kept := fenced(language, strings.Join(lines, "\n"), maxBytes)
+func FencedLines(language string, lines []string, maxBytes int, toSeeAll string) (block string, isComplete []bool) {
+	block, kept := fenced(language, strings.Join(lines, "\n"), maxBytes, toSeeAll)
 	for i, line := range lines {
 		isKept := i < kept // A kept line is still incomplete if fenced has shortened its backticks.
 		isComplete = append(isComplete, isKept && !manyBackticks.MatchString(line))
@@ -151,7 +152,7 @@ func FencedLines(language string, lines []string, maxBytes int) (block string, i
 }
 
 // fenced returns the code block, and how many lines of the text are in it.
-func fenced(language, text string, maxBytes int) (block string, kept int) {
+func fenced(language, text string, maxBytes int, toSeeAll string) (block string, kept int) {
 	// Very long runs of backticks are shortened, or the fences alone could exceed maxBytes.
 	text = manyBackticks.ReplaceAllString(text, "``…")
 	fence := "```"
@@ -161,7 +162,7 @@ func fenced(language, text string, maxBytes int) (block string, kept int) {
 	text = strings.TrimRight(text, "\n") + "\n"
 	cut := ""
 	if available := maxBytes - 2*len(fence); len(text) > available {
-		cut = "… cut for length. The whole plan: ballast show PLAN_FILE\n"
+		cut = "… cut for length. " + toSeeAll + "\n"
 		text = text[:max(0, available-len(cut))]
 		text = text[:strings.LastIndexByte(text, '\n')+1] // Keep only whole lines.
 	}
