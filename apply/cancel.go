@@ -149,7 +149,7 @@ func movesToCancel(
 			if state.SameSet(p.Replicas, m.After) {
 				continue // The move finished before its cancel arrived.
 			}
-			oldAndNew := slices.Concat(m.Before, state.Without(m.After, m.Before))
+			oldAndNew := state.Union(slices.Clone(m.Before), m.After...)
 			mayBeStale := s.View.Unconfirmed[tp.Topic] || state.SameSet(p.Replicas, oldAndNew)
 			if !mayBeStale && !state.SameSet(p.Replicas, m.Before) {
 				continue // Another tool has moved the partition since.

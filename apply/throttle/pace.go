@@ -150,7 +150,7 @@ func (r *Report) Add(delay, lasted time.Duration, slowed []state.BrokerID) {
 	}
 	if len(slowed) > 0 {
 		r.SlowedSeconds += lasted.Seconds()
-		r.Slowed = append(r.Slowed, state.Without(slowed, r.Slowed)...)
+		r.Slowed = state.Union(r.Slowed, slowed...)
 		slices.Sort(r.Slowed)
 	}
 }
