@@ -91,8 +91,8 @@ func initialSnapshot(s *session.Session, o Options) (*state.Snapshot, error) {
 	return s.Cluster.Snapshot(s.ReadCtx)
 }
 
-// resume sets o.Plan to the unfinished plan in the journal. A run without -throttle also takes over the earlier
-// run's -throttle, if that was lower than the configured throttle.
+// resume sets o.Plan to the unfinished plan in the journal. A run without -throttle also takes over the last
+// -throttle that a run of the plan was given, if that was lower than the configured throttle.
 func resume(s *session.Session, o *Options) (err error) {
 	begin := s.Recorded.Begin
 	seeWhatIsLeft := diag.Remedy{Purpose: "To see what is left", Command: phrase.PlanCommand}
@@ -139,7 +139,7 @@ func resume(s *session.Session, o *Options) (err error) {
 		o.Throttle = begin.Throttle
 	case earlier != configured:
 		s.Warn("This run uses the configured throttle, %s. "+
-			"To keep the throttle that the apply started with, add: -throttle %s",
+			"To keep the throttle of the earlier run, add: -throttle %s",
 			throttleFlag(configured), throttleFlag(earlier))
 	}
 	return nil
@@ -157,7 +157,7 @@ func throttleFlag(rate int64) string {
 // moves and the temporary settings that earlier runs have left.
 func recordStart(s *session.Session, job *step.Job, o Options) error {
 	if o.Resume {
-		return s.Record(journal.Record{Kind: journal.KindResume, Holder: &s.Holder})
+		return s.Record(journal.Record{Kind: journal.KindResume, Holder: &s.Holder, Throttle: o.Throttle})
 	}
 	suspended := suspendedPlans(s, job.Plan) // These unfinished plans stay in the journal while this one runs.
 	if len(job.Plan.Steps) == 0 && len(suspended) == 0 && !s.Recorded.Outstanding() {

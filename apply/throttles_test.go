@@ -13,6 +13,7 @@ import (
 	"ballast/apply/journal"
 	"ballast/apply/temporary"
 	"ballast/config"
+	"ballast/planner/plans"
 	"ballast/state"
 	"ballast/state/sandbox"
 )
@@ -340,5 +341,32 @@ func TestAResumedRunSaysThatItDropsAHigherThrottle(t *testing.T) {
 	l.expectStopped(l.plan(d))
 	l.configureRun, l.onEvent = nil, nil
 	l.expectDone(nil)
-	l.expectMessage("To keep the throttle that the apply started with, add: -throttle ")
+	l.expectMessage("To keep the throttle of the earlier run, add: -throttle ")
+}
+
+// The configured throttle is 5 MB/s.
+func TestAResumedRunKeepsTheLastLowerThrottle(t *testing.T) {
+	t.Parallel()
+	slow, slower := new(int64(2*mb)), new(int64(mb))
+	for name, c := range map[string]struct{ first, second *int64 }{
+		"of the first run":         {first: slower},
+		"of a resumed run":         {second: slower},
+		"lowered by a resumed run": {first: slow, second: slower},
+	} {
+		t.Run(name, func(t *testing.T) {
+			l, d := newSlowCopyLab(t)
+			interrupt := func(p *plans.Plan, throttle *int64) {
+				stop := make(chan struct{})
+				l.configureRun = func(o *apply.Options) { o.Stop, o.Throttle, o.Settings = stop, throttle, &d.Apply }
+				l.after(5*time.Second, func() { close(stop) })
+				l.expectStopped(p)
+			}
+			interrupt(l.plan(d), c.first)
+			interrupt(nil, c.second)
+			interrupt(nil, nil)
+			if got := l.throttles(); !strings.Contains(got, state.FollowerRate+"=1000000 ") {
+				t.Errorf("the third run has left %q, want a rate of 1 MB/s\n%s", got, l.eventLog())
+			}
+		})
+	}
 }

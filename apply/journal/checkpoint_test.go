@@ -95,6 +95,7 @@ func drawRecords(t *rapid.T) []Record {
 		{Kind: KindBegin, Holder: holder, Begin: &Begin{Plan: []byte("{}"), Outline: &Outline{Digest: "d"}, Waiting: n == 0}},
 		{Kind: KindBegin, Holder: holder, Begin: &Begin{}},
 		{Kind: KindResume, Holder: holder},
+		{Kind: KindResume, Holder: holder, Throttle: new(int64(n))},
 		{Kind: KindWrite, Write: &Write{Op: opReassign, Items: []Item{request.Item}, Moves: moves}},
 		{Kind: KindWrite, Write: &Write{Op: OpCancel, Moves: moves}},
 		{Kind: KindWrite, Write: &Write{Op: Op(plans.MoveLogDir), Items: []Item{LogDirItem(&dirMoves[0])}, LogDirMoves: dirMoves}},

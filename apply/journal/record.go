@@ -55,6 +55,8 @@ type Record struct {
 
 	// Pause is set in a pause record, and in the checkpoints that follow such a record.
 	Pause *Pause `json:"pause,omitempty"`
+	// Throttle is set in a resume record if the run has a -throttle. It replaces Begin.Throttle in the State.
+	Throttle *int64 `json:"throttle,omitempty"`
 	// Moves and LogDirMoves are set in records of KindEnded and KindLost.
 	Moves       []plans.Move       `json:"moves,omitempty"`
 	LogDirMoves []plans.LogDirMove `json:"log_dir_moves,omitempty"`

@@ -124,6 +124,19 @@ func (s *State) begin(b *Begin, at time.Time) {
 	s.ended = false
 }
 
+// resume updates the fields about the latest plan, for the run that continues it.
+func (s *State) resume(r Record) {
+	s.Pace = nil
+	s.Spent += s.Last.At.Sub(s.since) // The time between two runs does not count.
+	s.since = r.At
+	s.ended = false
+	if r.Throttle != nil && s.Begin != nil {
+		begin := *s.Begin // The begin record must not change.
+		begin.Throttle = r.Throttle
+		s.Begin = &begin
+	}
+}
+
 // Unfinished reports whether the journal is about an apply that has not ended.
 func (s *State) Unfinished() bool {
 	return s.Begin != nil && !s.ended && len(s.Begin.Plan) > 0
@@ -179,10 +192,7 @@ func (s *State) add(r Record) {
 	case KindBegin:
 		s.begin(r.Begin, r.At)
 	case KindResume:
-		s.Pace = nil
-		s.Spent += s.Last.At.Sub(s.since) // The time between two runs does not count.
-		s.since = r.At
-		s.ended = false
+		s.resume(r)
 	case KindWrite:
 		s.addWrite(r.Write)
 	case KindAnswer:
