@@ -56,7 +56,8 @@ func (ws *workspace) openJournal(ctx context.Context, p *plans.Plan) error {
 	}
 	d := ws.Loaded.Desired
 	isHosted := d.Cluster.Hosted || (p != nil && p.Hosted())
-	ws.topicLog.PlaceTopic(leavingBrokers(d, p), siteOf(d, p), isHosted)
+	avoid := slices.Concat(leavingBrokers(d, p), brokersDeclaredDead(d))
+	ws.topicLog.PlaceTopic(avoid, siteOf(d, p), isHosted)
 	return nil
 }
 
@@ -131,6 +132,15 @@ func leavingBrokers(d *config.Desired, p *plans.Plan) (ids []state.BrokerID) {
 	for i := range p.Brokers {
 		if p.Brokers[i].Drains {
 			ids = append(ids, p.Brokers[i].ID)
+		}
+	}
+	return ids
+}
+
+func brokersDeclaredDead(d *config.Desired) (ids []state.BrokerID) {
+	for _, b := range d.Brokers {
+		if b.Dead {
+			ids = append(ids, b.ID)
 		}
 	}
 	return ids

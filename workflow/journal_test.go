@@ -67,3 +67,22 @@ func TestAJournalInKafkaIsOpenedOnce(t *testing.T) {
 		t.Error("the journal was opened again")
 	}
 }
+
+func TestAJournalGetsASingleReplicaOnlyIfTheOtherBrokerIsDeclaredDead(t *testing.T) {
+	for hcl, want := range map[string]string{"": "-local-journal", `broker "2" { dead = true }`: ""} {
+		synctest.Test(t, func(t *testing.T) {
+			ws, snap := workspaceOf(t, "journal { backend = \"kafka\" }\n"+hcl), snapshotOf()
+			snap.Brokers = append(snap.Brokers, state.Broker{ID: 2})
+			useCluster(t, ws, snap)
+			must(t, ws.connect(t.Context()))
+			defer ws.close()
+			must(t, ws.openJournal(t.Context(), nil))
+			err := ws.Journal.Lock(t.Context(), Holder("apply"))
+			if want == "" {
+				must(t, err)
+			} else {
+				expectError(t, "the lock", err, want)
+			}
+		})
+	}
+}

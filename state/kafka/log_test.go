@@ -390,6 +390,58 @@ func TestTheJournalIsCreatedOnBrokersThatCanTakeIt(t *testing.T) {
 	}
 }
 
+func TestTheJournalGetsNoSingleReplicaBecauseOfAnOutage(t *testing.T) {
+	const refusal = "only one replica without brokers 2, 3"
+	others := []state.BrokerID{2, 3}
+	for name, c := range map[string]struct {
+		down, unreachable, avoid []state.BrokerID
+		isRefused                bool
+	}{
+		"two are down":              {down: others, isRefused: true},
+		"two are unreachable":       {unreachable: others, isRefused: true},
+		"one is down":               {down: others[:1]},
+		"two are down, and avoided": {down: others, avoid: others},
+	} {
+		withJournal(t, sandbox.Empty(3, 0), func(t *testing.T, s *sandbox.Sandbox, l *kafka.Log) {
+			for _, id := range c.down {
+				must(t, s.StopBroker(id))
+			}
+			if c.unreachable != nil {
+				s.InjectFault(sandbox.Fault{Key: logDirsKey, Brokers: c.unreachable, Outage: sandbox.Refused})
+			}
+			l.PlaceTopic(c.avoid, nil, false)
+			err := l.Lock(t.Context(), nil)
+			isCreated := s.Snapshot().Topic("journal") != nil
+			if isCreated == c.isRefused || strings.Contains(fmt.Sprint(err), refusal) != c.isRefused {
+				t.Errorf("%s: created: %t, error: %v, want a refusal: %t", name, isCreated, err, c.isRefused)
+			}
+		})
+	}
+}
+
+func TestAJournalWithFewerReplicasThanItsMinISRWorksOnlySinceKafka37(t *testing.T) {
+	for _, isCapped := range []bool{true, false} {
+		cluster := sandbox.Empty(1, 1)
+		cluster.MinISRCapped = &isCapped
+		synctest.Test(t, func(t *testing.T) {
+			_, options := startInMemory(t, cluster)
+			client := dial(t, options)
+			errs, err := client.CreateTopics(t.Context(), []state.NewTopic{{
+				Name:        "journal",
+				Assignments: [][]state.BrokerID{{1}},
+				Config:      map[string]string{state.CleanupPolicy: "compact", state.MinISRConfig: "2"},
+			}})
+			must(t, errors.Join(err, errs[0]))
+			err = openLog(t, client).Lock(t.Context(), nil)
+			if isCapped {
+				must(t, err)
+			} else if want := "it has 1 replica, but min.insync.replicas=2"; !strings.Contains(fmt.Sprint(err), want) {
+				t.Errorf("before Kafka 3.7: got %v, want an error with %q", err, want)
+			}
+		})
+	}
+}
+
 func TestAHostedJournalHasThreeReplicasInTwoSites(t *testing.T) {
 	withJournal(t, sandbox.Empty(4, 2), func(t *testing.T, s *sandbox.Sandbox, l *kafka.Log) {
 		l.PlaceTopic(nil, func(rack string) string { return rack }, true)

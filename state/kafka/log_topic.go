@@ -47,11 +47,17 @@ func (l *Log) prepareTopic(ctx context.Context) error {
 		if err := l.checkGroupsWork(ctx); err != nil {
 			return err
 		}
-		return l.createTopic(ctx, l.chooseBrokers(ctx, s.Brokers))
+		replicas, unreachable := l.chooseBrokers(ctx, s.Brokers)
+		if len(replicas) == 1 {
+			if err := l.checkNoBrokerIsMissing(ctx, unreachable); err != nil {
+				return err
+			}
+		}
+		return l.createTopic(ctx, replicas)
 	}
 	var configCheck errgroup.Group // It runs while the topic is read.
 	if len(t.Partitions) == 1 {    // Otherwise readTopic fails.
-		configCheck.Go(func() error { return l.checkConfigs(ctx, *t) })
+		configCheck.Go(func() error { return l.checkConfigs(ctx, s, *t) })
 	}
 	return cmp.Or(l.readTopic(ctx, t), configCheck.Wait())
 }
@@ -97,14 +103,13 @@ func (c *Client) WhyNoGroups(ctx context.Context) string {
 
 // chooseBrokers returns the replicas of a new topic. It spreads them over sites and racks, and
 // skips the brokers in l.avoid. With exactly two sites, each gets two replicas, so that the topic
-// stays writable if either site fails.
-func (l *Log) chooseBrokers(ctx context.Context, brokers []state.Broker) []state.BrokerID {
+// stays writable if either site fails. It also returns the brokers that it skipped because they do not answer.
+func (l *Log) chooseBrokers(ctx context.Context, brokers []state.Broker) (replicas, unreachable []state.BrokerID) {
 	alive := lists.Filter(brokers, func(b state.Broker) bool { return b.Alive })
 	candidates := lists.Filter(alive, func(b state.Broker) bool { return !slices.Contains(l.avoid, b.ID) })
 	if len(candidates) == 0 {
 		candidates = alive
 	}
-	var replicas []state.BrokerID
 	inSite, inRack := map[string]int{}, map[string]int{}
 	siteOf := func(b state.Broker) string {
 		if l.siteOf == nil {
@@ -125,20 +130,45 @@ func (l *Log) chooseBrokers(ctx context.Context, brokers []state.Broker) []state
 		b := slices.MinFunc(candidates, byReplicasNearby)
 		candidates = slices.DeleteFunc(candidates, func(other state.Broker) bool { return other.ID == b.ID })
 		hasAlternative := len(replicas) > 0 || len(candidates) > 0
-		if hasAlternative && l.isUnsuitable(ctx, b.ID) {
-			continue
+		if hasAlternative {
+			dirs, err := l.client.logDirsOf(ctx, b.ID)
+			if state.CauseOf(err).IsConnectionFailure() {
+				unreachable = append(unreachable, b.ID)
+				continue
+			}
+			if err == nil && state.AllCordoned(dirs.Dirs) { // The broker takes no new replicas (KIP-1066).
+				continue
+			}
 		}
 		inSite[siteOf(b)]++
 		inRack[b.Rack]++
 		replicas = append(replicas, b.ID)
 	}
-	return replicas
+	return replicas, unreachable
 }
 
-// isUnsuitable reports whether a broker cannot be reached, or is known to take no new replicas (KIP-1066).
-func (l *Log) isUnsuitable(ctx context.Context, id state.BrokerID) bool {
-	dirs, err := l.client.logDirsOf(ctx, id)
-	return state.CauseOf(err).IsConnectionFailure() || (err == nil && state.AllCordoned(dirs.Dirs))
+// checkNoBrokerIsMissing returns an error if a broker is unreachable or down, unless it is in l.avoid. Call it before
+// creating the topic with a single replica, because the topic gets no more replicas when the brokers are back.
+func (l *Log) checkNoBrokerIsMissing(ctx context.Context, unreachable []state.BrokerID) error {
+	// Before Kafka 4.0, only the replica lists show the brokers that are down, so this reads all topics.
+	s, err := l.client.topicsFrom(ctx, anyBroker, nil)
+	if err != nil {
+		return err
+	}
+	_ = l.client.addDeadBrokers(ctx, s) // After an error, it still adds the brokers in the replica lists.
+	var missing []state.BrokerID
+	for _, b := range s.Brokers {
+		isMissing := !b.Alive || slices.Contains(unreachable, b.ID)
+		if isMissing && !slices.Contains(l.avoid, b.ID) {
+			missing = append(missing, b.ID)
+		}
+	}
+	if len(missing) == 0 {
+		return nil
+	}
+	slices.Sort(missing)
+	return l.unavailable(fmt.Errorf("it does not exist yet, and would get only one replica without %s",
+		phrase.Brokers(missing)))
 }
 
 // newTopics returns the requests that can create the topic, the best first. The later ones ask for
@@ -224,7 +254,7 @@ func (c *Client) brokersWithout(ctx context.Context, topic string) []state.Broke
 }
 
 // checkConfigs returns an error unless the topic keeps its records and accepts new ones.
-func (l *Log) checkConfigs(ctx context.Context, t state.Topic) error {
+func (l *Log) checkConfigs(ctx context.Context, s *state.Snapshot, t state.Topic) error {
 	resource := state.ConfigResource{Type: state.TopicResource, Name: t.Name}
 	keys := []string{state.CleanupPolicy, state.MinISRConfig}
 	values, errs, err := l.client.Configs(ctx, []state.ConfigResource{resource}, keys)
@@ -241,10 +271,16 @@ func (l *Log) checkConfigs(ctx context.Context, t state.Topic) error {
 			t.Name, policy)
 	}
 	p := &t.Partitions[0]
-	if minISR, known := t.MinISR(); known && len(p.ISR) < min(minISR, len(p.Replicas)) {
-		return l.unavailable(fmt.Errorf("it needs %d replicas in sync, but only %v of %v are", minISR, p.ISR, p.Replicas))
+	minISR, isKnown := t.MinISR()
+	required := s.RequiredISR(p, minISR)
+	switch {
+	case !isKnown || len(p.ISR) >= required:
+		return nil
+	case len(p.Replicas) < required: // This is possible only before Kafka 3.7.
+		return fmt.Errorf("the journal's topic %q refuses writes, because it has %s, but min.insync.replicas=%d. "+
+			"Lower that config with kafka-configs", t.Name, phrase.Count(len(p.Replicas), "replica"), minISR)
 	}
-	return nil
+	return l.unavailable(fmt.Errorf("it needs %d replicas in sync, but only %v of %v are", required, p.ISR, p.Replicas))
 }
 
 // IsLogUnwritable reports whether a snapshot shows that the journal refuses writes. It checks the topic, and the
