@@ -46,3 +46,13 @@ func TestABrokenNeededBlockWithAnUnquotedLabelIsReported(t *testing.T) {
 		}
 	}
 }
+
+func TestABlockAfterAnUnclosedOneIsRecoveredWithOrWithoutQuotes(t *testing.T) {
+	for _, label := range []string{`"prod"`, "prod"} {
+		text := "topic \"a\" {\ncluster " + label + " {\n  bootstrap = [\"kafka:1\"]\n}\n"
+		l := Load(write(t, "main.hcl", text), Options{Blocks: []string{"cluster"}})
+		if diag.HasErrors(l.Diagnostics) || l.Desired.Cluster.Name != "prod" {
+			t.Errorf("with the label %s: got %q, want the cluster block without errors", label, printed(t, l))
+		}
+	}
+}

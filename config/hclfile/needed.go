@@ -62,11 +62,14 @@ func UsedNames(blocks []*hclsyntax.Block, kinds []string) NameSet {
 	return used
 }
 
+// headerPattern matches the start of a block, with or without quotes around its labels. It captures the type.
+const headerPattern = `([a-z_]+)(?:[ \t]+[\w-]+)*[ \t]*["{]`
+
 var (
-	// blockHeader matches the start of a block, with or without quotes around its labels. It captures the type.
-	blockHeader = regexp.MustCompile(`(?m)^[ \t]*([a-z_]+)(?:[ \t]+[\w-]+)*[ \t]*["{]`)
+	// blockHeader matches the first line of a block, however it is indented.
+	blockHeader = regexp.MustCompile(`(?m)^[ \t]*` + headerPattern)
 	// blockBoundary matches the first and the last line of a top-level block in a formatted file.
-	blockBoundary = regexp.MustCompile(`(?m)^(?:[a-z_]+[ \t]*["{]|\}.*\n)`)
+	blockBoundary = regexp.MustCompile(`(?m)^(?:` + headerPattern + `|\}.*\n)`)
 )
 
 // RecoverBlocks parses a file with syntax errors block by block, and sets Body to the blocks that
