@@ -112,7 +112,8 @@ func (ws *workspace) cursorIn(ctx context.Context, recorded *journal.State) jour
 		if c.Dir != checkout.Dir {
 			return false
 		}
-		// If git fails, the cursor can be ours. Dropping it would skip the checks that report the failure.
+		// If git fails or the checkout is too shallow, the cursor can be ours. Dropping it would skip the checks that
+		// report the problem.
 		if openErr != nil {
 			return true
 		}
@@ -212,22 +213,26 @@ func (m *mergeRun) suggestSince(commit string) string {
 }
 
 // commitBeforeCluster returns the head's first parent, and reports whether the head adds the cluster block.
-// No job can have run before such a merge, so the parent is the right place to start.
+// No job can have run before such a merge, so the parent is the right place to start. It fails if git does.
 //
 // It reports false in case of doubt. If a renamed or moved block passed for a new one, the removals in its merge
 // would never be applied.
-func commitBeforeCluster(ctx context.Context, h *git.History) (parent string, addsCluster bool) {
-	// This fails for a repository's first commit, which nobody has reviewed, and in a shallow clone.
-	parent, err := h.Resolve(ctx, h.Head+"^1")
-	if err != nil {
-		return "", false
+func commitBeforeCluster(ctx context.Context, h *git.History) (parent string, addsCluster bool, err error) {
+	// There is no parent in a shallow clone, or for a repository's first commit, which nobody has reviewed.
+	parent, err = h.Parent(ctx)
+	if err != nil || parent == "" {
+		return "", false, err
 	}
-	if dir, err := h.Find(ctx, parent, ""); err != nil || dir != h.Dir {
-		return "", false
+	dir, err := h.Find(ctx, parent, "")
+	if mayHaveMoved := errors.Is(err, merge.ErrUnusableCommit); mayHaveMoved {
+		return "", false, nil
+	}
+	if err != nil || dir != h.Dir {
+		return "", false, err
 	}
 	before, err := h.Read(ctx, parent, h.Dir, config.Part{})
 	if err != nil || len(merge.SharedErrors(before.Loaded)) > 0 {
-		return "", false
+		return "", false, err
 	}
 	label := h.Latest.Desired.Cluster.Name
 	isNewLabel := label != "" && !slices.Contains(before.Clusters, label)
@@ -237,7 +242,7 @@ func commitBeforeCluster(ctx context.Context, h *git.History) (parent string, ad
 	removesBlock := slices.ContainsFunc(before.Clusters, func(earlier string) bool {
 		return !slices.Contains(h.Latest.Clusters, earlier)
 	})
-	return parent, isNewLabel && !parentDeclaresCluster && !removesBlock
+	return parent, isNewLabel && !parentDeclaresCluster && !removesBlock, nil
 }
 
 // readBase returns the configurations that a merge compares the head with. The first is that of the commit
@@ -245,7 +250,10 @@ func commitBeforeCluster(ctx context.Context, h *git.History) (parent string, ad
 // For the merge that adds the cluster block, readBase sets m.options.Since itself.
 func (m *mergeRun) readBase(ctx context.Context) (merge.Versions, error) {
 	if m.options.Since == "" && m.cursor.Commit == "" {
-		parent, isFirstMerge := commitBeforeCluster(ctx, m.history)
+		parent, isFirstMerge, err := commitBeforeCluster(ctx, m.history)
+		if err != nil {
+			return nil, err
+		}
 		if !isFirstMerge {
 			return nil, diag.Fail("The journal does not say which commit was applied last",
 				"No job has applied a merge for this cluster block, or the journal was lost. Nothing was applied.\n"+

@@ -263,6 +263,11 @@ func TestUncommittedChangesAreAWarning(t *testing.T) {
 	}
 }
 
+// cutHistory turns the repository into a shallow clone whose history starts at commit.
+func (r *repository) cutHistory(commit string) {
+	must(r.T, os.WriteFile(filepath.Join(r.root, ".git", "shallow"), []byte(commit+"\n"), 0o600))
+}
+
 // breakGit makes git fail if its arguments contain a text.
 func breakGit(t *testing.T, text string) {
 	program, err := exec.LookPath("git")
@@ -287,6 +292,47 @@ func TestAFailureOfGitStopsAMerge(t *testing.T) {
 		_, _, err := m.chooseCursor(t.Context(), map[string]journal.Cursor{"kafka": c})
 		expectError(t, name, err, "git merge-base has failed")
 	}
+}
+
+func TestAShallowCloneDoesNotHideTheCursorOfAnEarlierLabel(t *testing.T) {
+	t.Parallel()
+	r := newRepository(t)
+	first := r.commit(configs{"kafka": `cluster "old" {}`})
+	r.cutHistory(r.commit(configs{"kafka": prodBlock}))
+	old := journal.Cursor{Cluster: "old", Dir: "kafka", Commit: first, FirstCommit: first}
+	_, _, err := r.merge().chooseCursor(t.Context(), map[string]journal.Cursor{"old": old})
+	expectError(t, "the merge", err, "too shallow")
+}
+
+func TestAFailureOfGitIsNotTakenForALostJournal(t *testing.T) {
+	r := newRepository(t)
+	parent := r.commit(nil)
+	r.commit(configs{"kafka": prodBlock})
+	m := r.merge()
+	for _, arguments := range []string{m.history.Head, parent, "ls-tree"} {
+		t.Run(arguments, func(t *testing.T) {
+			breakGit(t, arguments)
+			_, err := m.readBase(t.Context())
+			expectError(t, "the first merge", err, "has failed")
+		})
+	}
+}
+
+// Jobs have applied A, B and a revert of B. A force push has dropped the revert, so continuing from A would repeat B.
+func TestAFailureOfGitDoesNotLeadToAdviceThatRepeatsAMerge(t *testing.T) {
+	r := newRepository(t)
+	withB := prodBlock + "topic \"b\" {}\n"
+	a, b := r.commit(configs{"kafka": prodBlock}), r.commit(configs{"kafka": withB})
+	r.commit(configs{"kafka": withB + "# later\n"})
+	revert := strings.Repeat("1", 40)
+	c := journal.Cursor{
+		Cluster: "prod", Dir: "kafka", Commit: revert, Earlier: []string{b},
+		Trees: map[string]string{revert: r.git("rev-parse", a+":kafka")},
+	}
+	m := r.merge()
+	breakGit(t, a+" "+b)
+	_, _, err := m.chooseCursor(t.Context(), map[string]journal.Cursor{"prod": c})
+	expectError(t, "the merge", err, "git merge-base has failed")
 }
 
 func TestAFailureOfGitDoesNotHideTheCursorOfAnEarlierLabel(t *testing.T) {

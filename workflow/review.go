@@ -1,6 +1,7 @@
 package workflow
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io/fs"
@@ -35,7 +36,7 @@ func Review(ctx context.Context, o Options, base string) (result Planned) {
 	defer h.Close()
 	r := &review{ws: ws, history: h, options: options, request: merge.PullRequest{Head: h.Latest}}
 	planned, err := r.plan(ctx, base)
-	if err = errors.Join(err, h.Err()); err != nil {
+	if err = errors.Join(cmp.Or(err, r.readErr), h.Err()); err != nil {
 		return failedPlan(ctx, ws, err)
 	}
 	return planned
@@ -49,6 +50,20 @@ type review struct {
 	// request has the versions to compare. Target is the commit of the base branch, and can have errors. Base is
 	// what Head is compared with: Target, with the last applied commits standing in for its unusable parts.
 	request merge.PullRequest
+	// readErr is the first failure of request.Read. Package merge reads the last applied commits on demand, and
+	// continues without them after a failure. The review is then invalid.
+	readErr error
+}
+
+// reader is like readerOf, but also keeps the first failure in r.readErr.
+func (r *review) reader(ctx context.Context) merge.Reader {
+	return func(commit, dir string, only config.Part) (*merge.Version, error) {
+		v, err := r.history.Read(ctx, commit, dir, only)
+		if !errors.Is(err, merge.ErrUnusableCommit) {
+			r.readErr = cmp.Or(r.readErr, err)
+		}
+		return v, err
+	}
 }
 
 func (r *review) warn(code, summary, detail string, args ...any) {
@@ -99,7 +114,12 @@ func (r *review) plan(ctx context.Context, base string) (Planned, error) {
 	if err != nil {
 		return r.planAfterFailedRead(ctx, err)
 	}
-	isBehind := len(lastApplied) > 0 && r.history.Precedes(ctx, lastApplied[0].Commit, commit)
+	isBehind := false
+	if len(lastApplied) > 0 {
+		if isBehind, err = r.history.Precedes(ctx, lastApplied[0].Commit, commit); err != nil {
+			return Planned{}, err
+		}
+	}
 	p := r.planWith(ctx, &seen, isBehind)
 	// The base configuration can be large, so its memory is released before the next plan.
 	r.request = merge.PullRequest{}
@@ -311,7 +331,7 @@ func (r *review) readBase(ctx context.Context, lastApplied []state.AppliedCommit
 			usableTarget = target
 		}
 	}
-	r.request.LastApplied, r.request.Read = lastApplied, readerOf(ctx, r.history)
+	r.request.LastApplied, r.request.Read = lastApplied, r.reader(ctx)
 	r.request.Base, err = merge.ReadBase(usableTarget, lastApplied, r.request.Read)
 	return err
 }

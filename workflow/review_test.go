@@ -137,3 +137,22 @@ func TestAReviewWithErrorsSaysWhetherItsBaseHasSomeToo(t *testing.T) {
 		}
 	}
 }
+
+func TestAReviewFailsIfGitCannotReadTheLastAppliedCommit(t *testing.T) {
+	r := newRepository(t)
+	applied := r.commit(configs{"kafka": prodBlock})
+	base := r.commit(configs{"kafka": prodBlock + `topic "a" { partitions = 2 }`})
+	r.commit(configs{"kafka": prodBlock + `topic "a" { partitions = 3 }`})
+	snap := snapshotOf("a")
+	snap.ClusterName, snap.LastApplied = "prod", []state.AppliedCommit{{Commit: applied, Dir: "kafka"}}
+	for name, arguments := range map[string]string{"its history": applied + " " + base, "its files": applied + " -- "} {
+		t.Run(name, func(t *testing.T) {
+			ws := r.workspace()
+			useSnapshot(t, ws, snap)
+			breakGit(t, arguments)
+			if got := summarize(Review(t.Context(), ws.Options, base).Plan); got != "git" {
+				t.Errorf("got %q, want only the failure of git", got)
+			}
+		})
+	}
+}

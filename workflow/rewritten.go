@@ -51,14 +51,22 @@ func (m *mergeRun) continueInOtherHistory(ctx context.Context, c journal.Cursor,
 	isOldJob := lastShared == h.Head
 	// sameFiles must not be older than lastShared. Suppose that jobs have applied A, B and a revert of B, and a force
 	// push then drops the revert. A has the files that were applied last, but continuing from A would apply B again.
-	canContinueFromSame := sameFiles != "" && !isOldJob && !h.Precedes(ctx, sameFiles, lastShared)
+	wouldRepeatMerges, err := h.Precedes(ctx, sameFiles, lastShared)
+	if err != nil {
+		return c, err
+	}
+	isHeadOlder, err := h.Precedes(ctx, h.Head, c.Commit)
+	if err != nil {
+		return c, err
+	}
+	canContinueFromSame := sameFiles != "" && !isOldJob && !wouldRepeatMerges
 	switch {
 	case canContinueFromSame:
 		return c, stop("After a force push or a move to this repository, " +
 			"continue from the commit that has the same files:\n  " + m.suggestSince(sameFiles))
 	case isOtherRepository:
 		return c, m.labelIsTaken(fmt.Sprintf("another repository, whose first commit is %.12s", c.FirstCommit))
-	case c.Dir != h.Dir && !h.IsOlderThan(ctx, c.Commit): // An older head may predate a move of the directory.
+	case c.Dir != h.Dir && !isHeadOlder: // An older head may predate a move of the directory.
 		return c, m.labelIsTaken("the directory " + phrase.Quote(c.Dir))
 	case lastShared != "":
 		return c, stop("After a force push, continue from the last applied commit that is left. " +

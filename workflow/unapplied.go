@@ -162,7 +162,10 @@ func (r *applyRun) checkCheckout(ctx context.Context, isAttended bool) error {
 		"The plan can undo merged changes, such as a revocation. To update the checkout: git pull")
 	isBroker := func(target string) bool { return plans.Address(target).IsBroker() }
 	onlyBrokers := len(r.Plan.Targets) > 0 && lists.All(r.Plan.Targets, isBroker)
-	isShallow := checkout != nil && checkout.IsShallow(ctx)
+	isShallow := false
+	if checkout != nil {
+		isShallow, _ = checkout.IsShallow(ctx) // If git fails, the checkout gets no exception.
+	}
 	switch {
 	case isShallow:
 		d.Summary = "This shallow clone may lack commit " + commit + ", which was applied last"

@@ -104,6 +104,9 @@ func (c *Checkout) runWith(ctx context.Context, stdin io.Reader, args ...string)
 	if errors.Is(err, exec.ErrNotFound) {
 		return nil, errors.New("the program git is not installed\nInstall it, or use an image that has it")
 	}
+	if err != nil && ctx.Err() != nil { // The exit code of a killed process means nothing.
+		return nil, ctx.Err()
+	}
 	if err != nil {
 		return nil, fmt.Errorf("git %s has failed\n%w: %s", args[0], err, bytes.TrimSpace(stderr.Bytes()))
 	}
@@ -148,12 +151,12 @@ func isHidden(name string) bool {
 
 // Resolve returns the commit that a name such as HEAD~1 stands for.
 func (c *Checkout) Resolve(ctx context.Context, name string) (string, error) {
-	commit, err := c.text(ctx, "rev-parse", "--verify", "--end-of-options", name+"^{commit}")
-	if err == nil {
-		return commit, nil
+	commit, err := c.text(ctx, "rev-parse", "--verify", "--quiet", "--end-of-options", name+"^{commit}")
+	if !meansNo(err) {
+		return commit, err
 	}
-	if c.IsShallow(ctx) {
-		return "", tooShallow(name)
+	if err := c.requireWholeHistory(ctx, name); err != nil {
+		return "", err
 	}
 	return "", fmt.Errorf("the repository has no commit %q\n"+
 		"Use a commit, a branch or a tag, such as HEAD~1 or origin/main", name)
@@ -166,10 +169,10 @@ func (c *Checkout) CommonAncestor(ctx context.Context, commit string) (string, e
 		return "", merge.Unusable("%q is not a commit", commit)
 	}
 	ancestor, err := c.text(ctx, "merge-base", commit, c.Head)
-	if err == nil {
-		return ancestor, nil
+	if !c.mergeBaseSaysNo(ctx, err, commit) {
+		return ancestor, err
 	}
-	if err := c.confirmNo(ctx, commit, err); err != nil {
+	if err := c.requireWholeHistory(ctx, commit); err != nil {
 		return "", err
 	}
 	return "", merge.Unusable("commit %.12s has no history in common with the checkout", commit)
@@ -178,10 +181,15 @@ func (c *Checkout) CommonAncestor(ctx context.Context, commit string) (string, e
 // FirstCommit returns the first commit of the head's branch, which identifies the repository. It returns
 // "" in a shallow checkout.
 func (c *Checkout) FirstCommit(ctx context.Context) (string, error) {
-	if c.IsShallow(ctx) {
-		return "", nil
+	if isShallow, err := c.IsShallow(ctx); isShallow || err != nil {
+		return "", err
 	}
 	return c.text(ctx, "rev-list", "--first-parent", "--max-parents=0", c.Head)
+}
+
+// Parent returns the head's first parent. It returns "" if the history of the checkout starts at the head.
+func (c *Checkout) Parent(ctx context.Context) (string, error) {
+	return c.text(ctx, "rev-list", "--first-parent", "--skip=1", "--max-count=1", c.Head)
 }
 
 // CommitsByTree maps each tree id that the directory has had to the newest commit with that tree. It searches
@@ -276,16 +284,14 @@ func (c *Checkout) branchSince(ctx context.Context, ancestor string) (string, ma
 // objectID matches the full id of a commit or a tree, as SHA-1 or SHA-256.
 var objectID = regexp.MustCompile(`^([0-9a-f]{40}|[0-9a-f]{64})$`)
 
-// Contains reports whether a commit is in the head's history, as far as that was fetched. It fails if git does.
+// Contains reports whether a commit is in the head's history. It fails if the answer is unknown, because git has
+// failed or the checkout is too shallow.
 func (c *Checkout) Contains(ctx context.Context, commit string) (bool, error) {
 	err := c.CheckAncestor(ctx, commit)
-	switch {
-	case err == nil:
-		return true, nil
-	case errors.Is(err, merge.ErrUnusableCommit), c.IsShallow(ctx):
+	if errors.Is(err, merge.ErrUnusableCommit) {
 		return false, nil
 	}
-	return false, err
+	return err == nil, err
 }
 
 // CheckAncestor returns nil if a commit is the head or one of its ancestors. Otherwise the error wraps
@@ -298,68 +304,83 @@ func (c *Checkout) CheckAncestor(ctx context.Context, commit string) error {
 	case !objectID.MatchString(commit):
 		return merge.Unusable("%q is not a commit", commit)
 	}
-	_, err := c.run(ctx, "merge-base", "--is-ancestor", commit, c.Head)
-	switch {
-	case err == nil:
-		return nil
-	case ctx.Err() != nil:
-		return ctx.Err()
-	case c.IsOlderThan(ctx, commit):
-		return merge.Unusable("commit %.12s is newer than the checkout, which is at %.12s", commit, c.Head)
-	}
-	if err := c.confirmNo(ctx, commit, err); err != nil {
+	if isOlder, err := c.Precedes(ctx, commit, c.Head); isOlder || err != nil {
 		return err
+	}
+	isNewer, err := c.isAncestor(ctx, c.Head, commit)
+	switch {
+	case err != nil:
+		return err
+	case isNewer:
+		return merge.Unusable("commit %.12s is newer than the checkout, which is at %.12s", commit, c.Head)
 	}
 	return merge.Unusable("commit %.12s is not an ancestor of the checkout, which is at %.12s", commit, c.Head)
 }
 
-// confirmNo returns nil if an error of git merge-base is a definite "no" about a commit. It returns an error if the
-// answer is unknown, because git has failed or the checkout is shallow.
-func (c *Checkout) confirmNo(ctx context.Context, commit string, mergeBaseErr error) error {
-	// For a missing commit, merge-base has the same exit code as for a failure.
-	if !meansNo(mergeBaseErr) && !c.lacks(ctx, commit) {
-		return mergeBaseErr
+// Precedes reports whether a commit is an ancestor of another, and not that commit itself. Both can be untrusted input.
+// It fails if the answer is unknown, because git has failed or the checkout is too shallow.
+func (c *Checkout) Precedes(ctx context.Context, older, newer string) (bool, error) {
+	areIDs := objectID.MatchString(older) && objectID.MatchString(newer)
+	if !areIDs || older == newer {
+		return false, nil
 	}
-	isShallow, err := c.text(ctx, "rev-parse", "--is-shallow-repository")
-	if isShallow == "true" {
-		return tooShallow(commit)
+	if precedes, err := c.isAncestor(ctx, older, newer); precedes || err != nil {
+		return precedes, err
 	}
-	return err
+	// If the commits are in the opposite order, more history cannot change the answer.
+	if follows, err := c.isAncestor(ctx, newer, older); follows || err != nil {
+		return false, err
+	}
+	return false, c.requireWholeHistory(ctx, older)
 }
 
-// lacks reports whether git confirms that the repository does not have a commit.
-func (c *Checkout) lacks(ctx context.Context, commit string) bool {
-	_, err := c.run(ctx, "rev-parse", "--verify", "--quiet", commit+"^{commit}")
-	return meansNo(err)
+// isAncestor reports whether the fetched history shows that a commit is an ancestor of another.
+func (c *Checkout) isAncestor(ctx context.Context, older, newer string) (bool, error) {
+	_, err := c.run(ctx, "merge-base", "--is-ancestor", older, newer)
+	if c.mergeBaseSaysNo(ctx, err, older, newer) {
+		return false, nil
+	}
+	return err == nil, err
 }
 
-// meansNo reports whether git has exited with 1, which is how it answers "no". After a failure, it exits with 128.
+// mergeBaseSaysNo reports whether an error of git merge-base is the answer "no" about the given commits. For a
+// missing commit, merge-base has the same exit code as for a failure. So git must confirm that one is missing.
+func (c *Checkout) mergeBaseSaysNo(ctx context.Context, mergeBaseErr error, commits ...string) bool {
+	if mergeBaseErr == nil {
+		return false
+	}
+	isMissing := func(commit string) bool {
+		_, err := c.run(ctx, "rev-parse", "--verify", "--quiet", commit+"^{commit}")
+		return meansNo(err)
+	}
+	return meansNo(mergeBaseErr) || slices.ContainsFunc(commits, isMissing)
+}
+
+// meansNo reports whether git has answered "no". It then exits with 1, and after most failures with 128.
 func meansNo(err error) bool {
 	exit, ok := errors.AsType[*exec.ExitError](err)
-	return ok && exit.ExitCode() == 1
-}
-
-// IsOlderThan reports whether the head is an ancestor of a commit, and not that commit itself.
-func (c *Checkout) IsOlderThan(ctx context.Context, commit string) bool {
-	return c.Precedes(ctx, c.Head, commit)
-}
-
-// Precedes reports whether a commit is an ancestor of another, and not that commit itself. Both can be untrusted input.
-// It returns false if git fails.
-func (c *Checkout) Precedes(ctx context.Context, older, newer string) bool {
-	areIDs := objectID.MatchString(older) && objectID.MatchString(newer)
-	return areIDs && older != newer && c.isAncestor(ctx, older, newer)
-}
-
-func (c *Checkout) isAncestor(ctx context.Context, older, newer string) bool {
-	_, err := c.text(ctx, "merge-base", "--is-ancestor", older, newer)
-	return err == nil
+	if !ok || exit.ExitCode() != 1 {
+		return false
+	}
+	// git can also exit with 1 if it meets a commit that the repository has lost. It does not translate this message.
+	isDamaged := strings.Contains(err.Error(), "Could not read")
+	return !isDamaged
 }
 
 // IsShallow reports whether the repository lacks the start of its history.
-func (c *Checkout) IsShallow(ctx context.Context) bool {
-	answer, _ := c.text(ctx, "rev-parse", "--is-shallow-repository")
-	return answer == "true"
+func (c *Checkout) IsShallow(ctx context.Context) (bool, error) {
+	answer, err := c.text(ctx, "rev-parse", "--is-shallow-repository")
+	return answer == "true", err
+}
+
+// requireWholeHistory returns an error unless the repository has its whole history. Only then is it certain that a
+// commit which git has not found is not there.
+func (c *Checkout) requireWholeHistory(ctx context.Context, commit string) error {
+	isShallow, err := c.IsShallow(ctx)
+	if isShallow {
+		return tooShallow(commit)
+	}
+	return err
 }
 
 func tooShallow(commit string) error {

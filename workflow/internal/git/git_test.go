@@ -141,6 +141,22 @@ func TestAFailureOfGitDoesNotMakeACommitUnusable(t *testing.T) {
 	r.expectError(c.CheckAncestor(t.Context(), first), "git merge-base has failed", false)
 	_, err := c.CommonAncestor(t.Context(), first)
 	r.expectError(err, "git merge-base has failed", false)
+	_, err = c.Resolve(t.Context(), first)
+	r.expectError(err, "git rev-parse has failed", false)
+	_, err = c.FirstCommit(t.Context())
+	r.expectError(err, "git rev-parse has failed", false)
+}
+
+func TestAGapInTheHistoryDoesNotMakeACommitUnusable(t *testing.T) {
+	r := newRepository(t)
+	first, lost := r.commit(files{"kafka/main.hcl": ""}), r.commit(nil)
+	r.commit(nil)
+	r.commit(nil)
+	c := r.open()
+	r.must(os.Remove(r.path(".git/objects/" + lost[:2] + "/" + lost[2:])))
+	r.expectError(c.CheckAncestor(t.Context(), first), "git merge-base has failed", false)
+	_, err := c.CommonAncestor(t.Context(), first)
+	r.expectError(err, "git merge-base has failed", false)
 }
 
 func TestOnlyAncestorsOfTheHeadCanBeUsed(t *testing.T) {
@@ -161,7 +177,13 @@ func TestOnlyAncestorsOfTheHeadCanBeUsed(t *testing.T) {
 	r.expectError(c.CheckAncestor(t.Context(), r.commit(nil)), "is newer than the checkout", true)
 	r.expectError(c.CheckAncestor(t.Context(), "HEAD~2"), "is not a commit", true)
 	r.expectError(c.CheckAncestor(t.Context(), unknown), "is not an ancestor", true)
-	if newer := r.git("rev-parse", "HEAD"); !c.IsOlderThan(t.Context(), newer) || c.IsOlderThan(t.Context(), head) || c.IsOlderThan(t.Context(), "HEAD") {
+	isOlderThan := func(commit string) bool {
+		precedes, err := c.Precedes(t.Context(), c.Head, commit)
+		r.must(err)
+		return precedes
+	}
+	newer := r.git("rev-parse", "HEAD")
+	if !isOlderThan(newer) || isOlderThan(head) || isOlderThan("HEAD") || isOlderThan(unknown) {
 		t.Error("the checkout must be older than the id of a later commit, and than nothing else")
 	}
 
@@ -186,6 +208,9 @@ func TestOnlyAncestorsOfTheHeadCanBeUsed(t *testing.T) {
 	r.expectError(commonWith(unknown), "too shallow", false)
 	r.expectError(c.CheckAncestor(t.Context(), first), "too shallow", false)
 	r.expectError(resolve(head+"~1"), "too shallow", false)
+	_, err := c.Contains(t.Context(), first)
+	r.expectError(err, "too shallow", false)
+	r.expectError(c.CheckAncestor(t.Context(), newer), "is newer than the checkout", true)
 }
 
 func TestWhichFilesAreUncommitted(t *testing.T) {
