@@ -68,34 +68,27 @@ func ParsePartition(arg string) (topic string, partition int32, err error) {
 	return name, int32(n), nil
 }
 
-// Explain makes a plan and explains the placement of one partition: which rules it follows, and what every other broker
-// would have cost. It returns an error if the plan does not place the partition.
+// Explain plans as Make does, and explains the placement of one partition: which rules it follows, and what every other
+// broker would have cost. It returns an error if the plan does not place the partition.
 func Explain(d *config.Desired, s *state.Snapshot, o Options, name string, partition int32) (*Explanation, error) {
 	if d.Cluster.Hosted {
 		const format = "with %s, the cluster chooses the brokers, so there is nothing to explain"
 		return nil, fmt.Errorf(format, d.Cluster.HostedLine())
 	}
-	r := &diagnostics{}
-	s = withInheritedCopies(s, o.InheritedCopies)
-	if o.WhatIf {
-		s, _ = withFutureBrokers(d, s)
+	a := finalAttempt(d, s, o)
+	if a.refusal != nil {
+		return nil, fmt.Errorf("nothing can be planned, so there is nothing to explain: %s", a.refusal.Summary)
 	}
-	scope, _ := ScopeOf(d, s, o)
-	c, topics := newScopedModel(d, s, scope)
-	c.ours, c.inheritedCopies = o.Ours, o.InheritedCopies
-	findOverflow(c, topics)
-	if !checkCluster(c, r) || !checkSites(c, topics, r) {
-		return nil, fmt.Errorf("nothing can be planned, so there is nothing to explain: %s", r.list[0].Summary)
-	}
-	validateTopics(c, topics, o.Refused, r)
-	planTopics(c, topics, newPlan(d, s, o), o, r)
 	t := &topicModel{} // An unknown topic matches none of the cases below.
-	if i := slices.IndexFunc(topics, func(t *topicModel) bool { return t.name == name }); i >= 0 {
-		t = topics[i]
+	if i := slices.IndexFunc(a.topics, func(t *topicModel) bool { return t.name == name }); i >= 0 {
+		t = a.topics[i]
+	}
+	if earlierError, isUnmovable := a.unmovable[name]; isUnmovable {
+		t.errors = append(t.errors, earlierError) // The final attempt has not tried to move the topic.
 	}
 	switch {
 	case t.rules != nil && int(partition) < len(t.after):
-		return explainPartition(c, topics, t, partition), nil
+		return explainPartition(a.cluster, a.topics, t, partition), nil
 	case len(t.errors) > 0:
 		return nil, fmt.Errorf("topic %q cannot be planned: %s", name, t.errors[0].Summary)
 	case t.isDeleted() && t.live != nil:
@@ -105,6 +98,8 @@ func Explain(d *config.Desired, s *state.Snapshot, o Options, name string, parti
 		return nil, fmt.Errorf(format, name)
 	case t.role == roleBroken:
 		return nil, fmt.Errorf("topic %q has errors: run ballast plan to see them", name)
+	case a.postponed.has(plans.TopicAddress(name)):
+		return nil, fmt.Errorf("the change of topic %q must wait for more disk space: run ballast plan to see why", name)
 	case t.outOfScope:
 		return nil, fmt.Errorf("topic %q is outside of the scope: add -target %s", name, plans.TopicAddress(name))
 	}

@@ -44,6 +44,36 @@ func TestAnExplanationFollowsThePlanThatRevertsADrain(t *testing.T) {
 	}
 }
 
+// Broker 1 is dead and broker 2 drains. Brokers 3 and 4 have the space for the repair, but not for the drain.
+func TestAnExplanationFollowsThePlanThatPostponesADrain(t *testing.T) {
+	lists := slices.Concat(times(2, 2, 1), times(14, 2))
+	s := withFreeSpace(cluster(4, 0, withSize(topic("t", lists...), 10)), 500, 500, 120, 120)
+	takeDown(s, 1)
+	d := declareBroker(drain(desired(declaredTopic("t", 0, 0)), 2), config.Broker{ID: 1, Dead: true})
+	for _, planned := range afterPlan(planOf(d, s), s).Topic("t").Partitions {
+		if e := explained(t, d, s, "t", planned.ID); !slices.Equal(e.After, planned.Replicas) {
+			t.Errorf("partition %d: the explanation has brokers %v, but the plan has %v",
+				planned.ID, e.After, planned.Replicas)
+		}
+	}
+}
+
+func TestAnExplanationSaysWhyADrainLeavesATopicWhereItIs(t *testing.T) {
+	s := cluster(3, 0, topic("t", on(1)), topic("wide", on(1, 2, 3)))
+	d := drain(desired(declaredTopic("t", 1, 1), declaredTopic("wide", 1, 3), declaredTopic("wider", 1, 4)), 1)
+	if p := planOf(d, s); !slices.Equal(p.Scope.Unmoved, []string{"wide", "wider"}) {
+		t.Fatalf("the plan leaves out %q, want wide and wider", p.Scope.Unmoved)
+	}
+	e, err := planner.Explain(d, s, planner.Options{}, "wide", 0)
+	if err != nil || len(e.Failed) != 1 || !slices.Equal(e.After, e.Before) {
+		t.Errorf("got %+v, %v, want the same brokers and the topic's error", e, err)
+	}
+	_, err = planner.Explain(d, s, planner.Options{}, "wider", 0)
+	if err == nil || !strings.Contains(err.Error(), "cannot be planned") {
+		t.Errorf("got %v, want the error of the new topic", err)
+	}
+}
+
 func TestAnExplanationNamesTheRuleOrTheCostOfEveryOtherBroker(t *testing.T) {
 	// Brokers 1, 4 are in rack a, 2, 5 in b, 3, 6 in c; 6 drains.
 	s := cluster(6, 3, topic("full", on(5), on(5)), topic("t", on(1, 6, 2)))

@@ -19,38 +19,58 @@ import (
 // as every snapshot from a file or a cluster is. If a part of the configuration cannot be planned, the plan is
 // Errored and its diagnostics say why. It still has all changes that do not depend on that part.
 func Make(d *config.Desired, s *state.Snapshot, o Options) *plans.Plan {
-	p := makeOrPostpone(d, s, o)
+	return finalAttempt(d, s, o).plan
+}
+
+// attempt is the result of running the stages of the planner once.
+type attempt struct {
+	plan *plans.Plan
+	// cluster and topics are the models that the plan was made from. Explain reads them.
+	cluster *clusterModel
+	topics  []*topicModel
+	// refusal is the error of a cluster for which nothing can be planned, or nil.
+	refusal *diag.Diagnostic
+	// postponed is what this attempt has left out for lack of disk space. suggested is what another attempt should
+	// leave out.
+	postponed, suggested postponement
+	// unmovable has the topics that stay where they are because of their errors. finalAttempt sets it.
+	unmovable unmovableTopics
+}
+
+// finalAttempt plans until it finds nothing more to leave out, and returns the attempt whose plan counts.
+func finalAttempt(d *config.Desired, s *state.Snapshot, o Options) attempt {
+	a := makeOrPostpone(d, s, o)
 	// A topic that cannot move must not stop a drain, a repair or the balance. So plan again without moving it.
 	unmovable := unmovableTopics{}
 	for {
-		if foundMore := unmovable.addFrom(p); !foundMore {
+		if foundMore := unmovable.addFrom(a.plan); !foundMore {
 			break
 		}
 		o.Scope.Unmoved = unmovable.names()
 		o.ConfigDiagnostics = slices.DeleteFunc(slices.Clone(o.ConfigDiagnostics), unmovable.explains)
-		p = makeOrPostpone(d, s, o)
+		a = makeOrPostpone(d, s, o)
 	}
-	unmovable.report(p)
-	return p
+	unmovable.report(a.plan)
+	a.unmovable = unmovable
+	return a
 }
 
-// makeOrPostpone returns the plan for one set of unmovable topics. If the disks are too small for all changes,
+// makeOrPostpone plans for one set of unmovable topics. If the disks are too small for all changes,
 // it tries again without the changes that can wait, so that lost replicas are still rebuilt.
-func makeOrPostpone(d *config.Desired, s *state.Snapshot, o Options) *plans.Plan {
-	p, suggested := runStages(d, s, o, postponement{})
-	if len(suggested.addresses) == 0 {
-		return p
+func makeOrPostpone(d *config.Desired, s *state.Snapshot, o Options) attempt {
+	whole := runStages(d, s, o, postponement{})
+	if len(whole.suggested.addresses) == 0 {
+		return whole
 	}
-	reduced, _ := runStages(d, s, o, suggested)
-	if !reduced.Errored && reduced.Summary.ReplicasAdded > 0 {
+	reduced := runStages(d, s, o, whole.suggested)
+	if !reduced.plan.Errored && reduced.plan.Summary.ReplicasAdded > 0 {
 		return reduced
 	}
-	return p
+	return whole
 }
 
-// runStages runs the stages of the planner, without the postponed changes. It also returns the changes that
-// another attempt should postpone for lack of disk space.
-func runStages(d *config.Desired, s *state.Snapshot, o Options, postponed postponement) (*plans.Plan, postponement) {
+// runStages runs the stages of the planner, without the postponed changes.
+func runStages(d *config.Desired, s *state.Snapshot, o Options, postponed postponement) attempt {
 	p := newPlan(d, s, o)
 	r := &diagnostics{}
 	s = withInheritedCopies(d.Cluster.EffectiveSnapshot(s), o.InheritedCopies)
@@ -62,8 +82,11 @@ func runStages(d *config.Desired, s *state.Snapshot, o Options, postponed postpo
 	c, topics := newScopedModel(d, s, p.Scope)
 	c.ours, c.inheritedCopies = o.Ours, o.InheritedCopies
 	findOverflow(c, topics)
+	a := attempt{plan: p, cluster: c, topics: topics, postponed: postponed}
 	if !checkCluster(c, r) || !checkSites(c, topics, r) {
-		return finish(p, d, o, r), postponement{}
+		a.refusal = new(r.list[0])
+		finish(p, d, o, r)
+		return a
 	}
 	r.list = append(r.list, unknownTargets...)
 	if o.WhatIf {
@@ -73,14 +96,16 @@ func runStages(d *config.Desired, s *state.Snapshot, o Options, postponed postpo
 	planAccess(d, s, p, r)
 	if d.Cluster.Hosted {
 		planHosted(c, topics, p, o, r)
-		return finish(p, d, o, r), postponement{}
+		finish(p, d, o, r)
+		return a
 	}
 	solution, disks := planTopics(c, topics, p, o, r)
 	planSettings(c, topics, p, o, r)
 	p.Unmet = unmetKeys(c, topics, p)
 	if o.OnlyEdits {
 		addErrorsOf(r, topics)
-		return finish(p, d, o, r), postponement{}
+		finish(p, d, o, r)
+		return a
 	}
 	after, sim := planRun(c, topics, p, disks, r)
 	p.Optimality = optimality(c, p.Changes, &p.Summary, solution)
@@ -90,7 +115,8 @@ func runStages(d *config.Desired, s *state.Snapshot, o Options, postponed postpo
 	addErrorsOf(r, topics)
 	postponed.report(p, scope, r)
 	finish(p, d, o, r)
-	return p, suggestPostponement(c, topics, p, sim)
+	a.suggested = suggestPostponement(c, topics, p, sim)
+	return a
 }
 
 // planTopics chooses brokers, leaders and log dirs, and adds the changes of the topics to the plan. Placement knows
@@ -99,8 +125,8 @@ func runStages(d *config.Desired, s *state.Snapshot, o Options, postponed postpo
 func planTopics(
 	c *clusterModel, topics []*topicModel, p *plans.Plan, o Options, r *diagnostics,
 ) (*placement.Solution, *diskPlan) {
-	const maxAttempts = 10
-	for attempt := 1; ; attempt++ {
+	const maxTries = 10
+	for tries := 1; ; tries++ {
 		solution, balance, shortfall := place(c, topics)
 		p.Balance = balance
 		for _, t := range topics {
@@ -109,7 +135,7 @@ func planTopics(
 		}
 		p.Changes = planChanges(c, topics)
 		disks := placeInLogDirs(c, topics, p, o.OursInLogDir)
-		if attempt < maxAttempts {
+		if tries < maxTries {
 			if leftOutMoves := disks.leaveOutBlocked(c, topics); leftOutMoves {
 				for _, t := range topics {
 					t.after, t.change = nil, nil

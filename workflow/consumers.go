@@ -44,7 +44,8 @@ func planForConsumers(
 ) (p *plans.Plan, snap *state.Snapshot, err error) {
 	onlyCluster := ws.Options.Connect.SpecifiesCluster() && !files.HasConfiguration(ws.Options.Dir)
 	if file == "" && !onlyCluster {
-		p, seen := planTargets(ctx, ws, extraReads{hidesFindings: true})
+		planned, seen := planTargets(ctx, ws, extraReads{hidesFindings: true})
+		p := planned.Plan
 		if p.Errored {
 			ws.Options.Reporter.GroupedDiagnostics(ws.Loaded, p.Diagnostics)
 		}

@@ -19,14 +19,15 @@ import (
 func Drift(ctx context.Context, o Options) (r *drift.Report, compared bool) {
 	ws := newWorkspace(o)
 	defer ws.close()
-	p, seen := planTargets(ctx, ws, extraReads{acls: true, hidesFindings: true})
+	planned, seen := planTargets(ctx, ws, extraReads{acls: true, hidesFindings: true})
+	p := planned.Plan
 	declared := ws.Loaded.Desired
 	if seen.snapshot != nil {
 		// Some requirements, such as fewer partitions, cause errors that would hide a topic's other differences.
 		// So plan again without them. If there are none, Comparable returns the same pointer.
 		relaxed := drift.Comparable(declared, seen.snapshot)
 		if relaxed != declared {
-			p = seen.plan(ctx, relaxed, plans.Scope{})
+			p = seen.plan(ctx, relaxed, plans.Scope{}).Plan
 		}
 		attributeErrors(ctx, seen, relaxed, p)
 	}

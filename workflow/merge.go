@@ -128,7 +128,7 @@ func planMerge(ctx context.Context, ws *workspace, o mergeOptions) (Planned, *me
 	if err = errors.Join(err, h.Err()); err != nil {
 		return failedPlan(ctx, ws, err), nil
 	}
-	return seen.result(p), m
+	return seen.result(Planned{Plan: p}), m
 }
 
 // observe takes the lock, and reads the base configurations and as much of the cluster as the merge needs.
@@ -228,7 +228,7 @@ func (m *mergeRun) decide(ctx context.Context, base merge.Versions, seen observa
 		if m.ws.Options.Throttle != nil {
 			d.Apply.Throttle = *m.ws.Options.Throttle
 		}
-		return withRefusal(ctx, m.ws, seen.snapshot, seen.plan(ctx, &d, scope))
+		return withRefusal(ctx, m.ws, seen.snapshot, seen.plan(ctx, &d, scope).Plan)
 	})
 	if err != nil {
 		return nil, err

@@ -23,7 +23,6 @@ import (
 // get it from observe, so that they see the same changes.
 type observation struct {
 	snapshot *state.Snapshot
-	desired  *config.Desired
 	options  planner.Options
 	// live is the snapshot as the cluster returned it, or nil if it comes from a file.
 	live *state.Snapshot
@@ -94,7 +93,7 @@ func observe(ctx context.Context, ws *workspace, options planner.Options, extra 
 	if err != nil {
 		return observation{}, diag.WithCode("traffic_invalid", err)
 	}
-	seen := observation{desired: ws.Loaded.Desired, options: options}
+	seen := observation{options: options}
 	if ws.Options.Snapshot != "" {
 		err = seen.readSaved(ws)
 	} else {

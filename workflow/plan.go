@@ -8,6 +8,7 @@ import (
 	"ballast/apply"
 	"ballast/config"
 	"ballast/config/diag"
+	"ballast/internal/lists"
 	"ballast/planner"
 	"ballast/planner/findings"
 	"ballast/planner/plans"
@@ -24,6 +25,7 @@ type Planned struct {
 	// Snapshot is nil if the configuration or the cluster could not be read.
 	Snapshot *state.Snapshot
 
+	// desired and options are what the planner made Plan from. desired is nil for a review or a merge.
 	desired *config.Desired
 	options planner.Options
 }
@@ -37,8 +39,8 @@ func Plan(ctx context.Context, o Options) (result Planned) {
 	ws := newWorkspace(o)
 	defer ws.close()
 	defer ws.nameCluster(&result)
-	p, seen := planTargets(ctx, ws, extraReads{})
-	return seen.result(leaveOutTeams(ctx, seen, ws.Loaded.Desired, p, errorsOf))
+	whole, seen := planTargets(ctx, ws, extraReads{})
+	return seen.result(leaveOutTeams(ctx, seen, whole, errorsOf))
 }
 
 // nameCluster adds the cluster's label to a plan that failed early, so that its title still names the cluster.
@@ -54,7 +56,7 @@ func (ws *workspace) nameCluster(planned *Planned) {
 // planToApply is like Plan, but also leaves out a team whose changes apply would refuse, such as a deletion
 // without consent.
 func planToApply(ctx context.Context, ws *workspace) Planned {
-	p, seen := planTargets(ctx, ws, extraReads{})
+	whole, seen := planTargets(ctx, ws, extraReads{})
 	errorsOrRefusals := func(p *plans.Plan) []diag.Diagnostic {
 		if !p.CanApply() {
 			return errorsOf(p)
@@ -64,26 +66,37 @@ func planToApply(ctx context.Context, ws *workspace) Planned {
 		}
 		return refusalByCluster(ctx, ws, seen.snapshot, p)
 	}
-	return seen.result(leaveOutTeams(ctx, seen, ws.Loaded.Desired, p, errorsOrRefusals))
+	return seen.result(leaveOutTeams(ctx, seen, whole, errorsOrRefusals))
 }
 
 // Explain returns the reasons for the placement of one partition. It fails if the partition does not exist, or
-// if the cluster was not read.
+// if the cluster was not read. It cannot explain the plan of a review.
 func (planned Planned) Explain(topic string, partition int32) (*planner.Explanation, error) {
 	if planned.Snapshot == nil {
 		return nil, errors.New("the configuration or the cluster could not be read")
 	}
-	return planner.Explain(planned.desired, planned.Snapshot, planned.options, topic, partition)
+	if planned.desired == nil {
+		return nil, errors.New("the plan of a review cannot be explained")
+	}
+	e, err := planner.Explain(planned.desired, planned.Snapshot, planned.options, topic, partition)
+	if err != nil {
+		return nil, err
+	}
+	// If the topic's team is left out, the planner has not seen the team's errors.
+	team := plans.TeamAddress(planned.desired.TeamOf(topic))
+	leavesOutTeam := func(d diag.Diagnostic) bool { return d.LeftOut == string(team) }
+	e.Failed = append(e.Failed, lists.Filter(planned.Plan.Diagnostics, leavesOutTeam)...)
+	return e, nil
 }
 
 // planTargets loads the configuration, observes the cluster and plans the targets. If loading or observing
 // fails, the plan has the errors, and the observation has no snapshot.
-func planTargets(ctx context.Context, ws *workspace, extra extraReads) (*plans.Plan, observation) {
+func planTargets(ctx context.Context, ws *workspace, extra extraReads) (Planned, observation) {
 	options := ws.loadForPlan()
 	options.Targets = ws.Options.Targets
 	d := ws.Loaded.Desired
 	if d == nil {
-		return planner.Errored(options, nil), observation{}
+		return Planned{Plan: planner.Errored(options, nil)}, observation{}
 	}
 	if ws.Options.Throttle != nil {
 		ws.declaredThrottle = new(d.Apply.Throttle)
@@ -91,7 +104,7 @@ func planTargets(ctx context.Context, ws *workspace, extra extraReads) (*plans.P
 	}
 	seen, err := observe(ctx, ws, options, extra)
 	if err != nil {
-		return unreadablePlan(options, err), seen
+		return Planned{Plan: unreadablePlan(options, err)}, seen
 	}
 	return seen.plan(ctx, d, plans.Scope{}), seen
 }
@@ -104,7 +117,7 @@ func unreadablePlan(options planner.Options, err error) *plans.Plan {
 // plan calls the planner with the observed state. If the edits need more facts, it reads them and plans
 // again. It lets the brokers validate the result. If they would refuse some changes, it plans again, and the
 // new plan reports the refusals as errors.
-func (seen observation) plan(ctx context.Context, d *config.Desired, scope plans.Scope) *plans.Plan {
+func (seen observation) plan(ctx context.Context, d *config.Desired, scope plans.Scope) Planned {
 	options := seen.options
 	options.Scope = scope
 	p := planner.Make(d, seen.snapshot, options)
@@ -112,7 +125,7 @@ func (seen observation) plan(ctx context.Context, d *config.Desired, scope plans
 		hasNewFacts := seen.facts.add(ctx, seen.snapshot, findings.NeedsOf(d, seen.snapshot, p))
 		if hasNewFacts {
 			if ctx.Err() != nil {
-				return unreadablePlan(options, diag.Interrupted())
+				return Planned{Plan: unreadablePlan(options, diag.Interrupted()), desired: d, options: options}
 			}
 			p = planner.Make(d, seen.snapshot, options)
 		}
@@ -137,10 +150,12 @@ func (seen observation) plan(ctx context.Context, d *config.Desired, scope plans
 	if validationErr != nil {
 		p.Diagnostics = append(p.Diagnostics, unreadWarnings(state.PartValidation, validationErr)...)
 	}
-	return p
+	return Planned{Plan: p, desired: d, options: options}
 }
 
-func (seen observation) result(p *plans.Plan) Planned {
-	p.CreatesJournal = seen.lacksJournal && len(p.Steps) > 0
-	return Planned{Plan: p, Snapshot: seen.snapshot, desired: seen.desired, options: seen.options}
+// result completes the final plan of a command with the observed state.
+func (seen observation) result(planned Planned) Planned {
+	planned.Snapshot = seen.snapshot
+	planned.Plan.CreatesJournal = seen.lacksJournal && len(planned.Plan.Steps) > 0
+	return planned
 }

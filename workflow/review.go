@@ -124,7 +124,7 @@ func (r *review) plan(ctx context.Context, base string) (Planned, error) {
 	// The base configuration can be large, so its memory is released before the next plan.
 	r.request = merge.PullRequest{}
 	p.Outside = merge.Outside(p, driftPlan(r.ws.Loaded, seen.snapshot))
-	return seen.result(p), nil
+	return seen.result(Planned{Plan: p}), nil
 }
 
 // planWith reviews the pull request against an observed cluster. If the cluster is behind the base, planWith
@@ -140,7 +140,7 @@ func (r *review) planWith(ctx context.Context, seen *observation, isBehind bool)
 		caughtUp = r.request.CatchUp(planFromObserved)
 	}
 	seen.snapshot = caughtUp
-	planFromCaughtUp := func(d *config.Desired, scope plans.Scope) *plans.Plan { return seen.plan(ctx, d, scope) }
+	planFromCaughtUp := func(d *config.Desired, scope plans.Scope) *plans.Plan { return seen.plan(ctx, d, scope).Plan }
 	if caughtUp == observed { // There was nothing to catch up with.
 		return r.request.Review(planFromCaughtUp)
 	}

@@ -21,26 +21,24 @@ import (
 type objectionsFunc func(*plans.Plan) []diag.Diagnostic
 
 // leaveOutTeams returns a plan without the teams that have errors. The new plan still lists those errors. It
-// returns p itself if an error belongs to no team, or if the other teams have no changes.
-func leaveOutTeams(
-	ctx context.Context, seen observation, d *config.Desired, p *plans.Plan, objections objectionsFunc,
-) *plans.Plan {
-	if seen.snapshot == nil || len(d.Teams) == 0 {
-		return p
+// returns the whole plan if an error belongs to no team, or if the other teams have no changes.
+func leaveOutTeams(ctx context.Context, seen observation, whole Planned, objections objectionsFunc) Planned {
+	if seen.snapshot == nil || len(whole.desired.Teams) == 0 {
+		return whole
 	}
-	s := &teamFilter{seen: seen, desired: d, objections: objections}
-	rest := s.separate(ctx, p)
-	if rest == nil || len(rest.Steps) == 0 {
-		return p
+	s := &teamFilter{seen: seen, desired: whole.desired, objections: objections}
+	rest, ok := s.separate(ctx, whole.Plan)
+	if !ok || len(rest.Plan.Steps) == 0 {
+		return whole
 	}
-	if early := s.earlyRevocations(rest); len(early) > 0 {
-		p.Diagnostics = append(p.Diagnostics, early...)
-		p.Errored = true
-		return p
+	if early := s.earlyRevocations(rest.Plan); len(early) > 0 {
+		whole.Plan.Diagnostics = append(whole.Plan.Diagnostics, early...)
+		whole.Plan.Errored = true
+		return whole
 	}
 	for _, team := range s.leftOut {
 		errs := lists.Filter(s.errors, func(d diag.Diagnostic) bool { return s.teamOf(d) == team })
-		rest.LeaveOut(plans.Key{Address: plans.TeamAddress(team)}, "it has errors", errs...)
+		rest.Plan.LeaveOut(plans.Key{Address: plans.TeamAddress(team)}, "it has errors", errs...)
 	}
 	return rest
 }
@@ -52,7 +50,7 @@ func attributeErrors(ctx context.Context, seen observation, d *config.Desired, p
 		return
 	}
 	s := &teamFilter{seen: seen, desired: d, objections: errorsOf}
-	onlyTeamsAtFault := s.separate(ctx, p) != nil // This collects the teams' errors in s.errors.
+	_, onlyTeamsAtFault := s.separate(ctx, p) // This collects the teams' errors in s.errors.
 	if onlyTeamsAtFault {
 		warnings := slices.DeleteFunc(p.Diagnostics, diag.IsError)
 		p.Diagnostics = slices.Concat(s.errors, warnings)
@@ -75,8 +73,8 @@ type teamFilter struct {
 }
 
 // separate leaves out the teams that have errors and plans again, until it gets a plan without errors. It
-// returns nil if no team was left out, or if an error belongs to no team.
-func (s *teamFilter) separate(ctx context.Context, p *plans.Plan) *plans.Plan {
+// reports false if no team was left out, or if an error belongs to no team.
+func (s *teamFilter) separate(ctx context.Context, p *plans.Plan) (rest Planned, ok bool) {
 	for errs := s.objections(p); len(errs) > 0; errs = s.objections(p) {
 		blamed := lists.Filter(errs, func(d diag.Diagnostic) bool { return s.isIncluded(s.teamOf(d)) })
 		// If no error names a team, try the teams one by one. That proves nothing if even an empty plan fails.
@@ -84,7 +82,7 @@ func (s *teamFilter) separate(ctx context.Context, p *plans.Plan) *plans.Plan {
 			blamed = s.errorsAlone(ctx, s.workByTeam(p))
 		}
 		if len(blamed) == 0 {
-			return nil
+			return Planned{}, false
 		}
 		s.errors = append(s.errors, blamed...)
 		s.leftOut = lists.SortedUnique(lists.Map(s.errors, s.teamOf))
@@ -92,12 +90,10 @@ func (s *teamFilter) separate(ctx context.Context, p *plans.Plan) *plans.Plan {
 		options.ConfigDiagnostics = lists.Filter(options.ConfigDiagnostics, func(d diag.Diagnostic) bool {
 			return !slices.Contains(s.leftOut, s.teamOf(d))
 		})
-		p = s.seen.plan(ctx, s.desired.WithoutTeams(s.leftOut), plans.Scope{})
+		rest = s.seen.plan(ctx, s.desired.WithoutTeams(s.leftOut), plans.Scope{})
+		p = rest.Plan
 	}
-	if len(s.leftOut) == 0 {
-		return nil
-	}
-	return p
+	return rest, len(s.leftOut) > 0
 }
 
 // acceptsEmptyPlan reports whether a plan without any changes could be applied.
@@ -157,7 +153,7 @@ func (s *teamFilter) errorsAlone(ctx context.Context, work map[string][]plans.Ad
 func (s *teamFilter) planOnly(ctx context.Context, addresses []plans.Address) *plans.Plan {
 	alone := s.seen
 	alone.options.Targets = nil
-	return alone.plan(ctx, s.desired, plans.Only(addresses...))
+	return alone.plan(ctx, s.desired, plans.Only(addresses...)).Plan
 }
 
 // earlyRevocations returns an error for each ACL that the plan for the remaining teams would remove too

@@ -54,11 +54,11 @@ func TestNoTeamIsLeftOutIfAnObjectionOutlastsIt(t *testing.T) {
 	ws := workspaceOf(t, teamsWithPolicy+`topic "u1" { partitions = 2 }`)
 	useSnapshot(t, ws, snapshotOf("u1"))
 	p, seen := planTargets(t.Context(), ws, extraReads{})
-	got := leaveOutTeams(t.Context(), seen, ws.Loaded.Desired, p, func(*plans.Plan) []diag.Diagnostic {
+	got := leaveOutTeams(t.Context(), seen, p, func(*plans.Plan) []diag.Diagnostic {
 		return []diag.Diagnostic{{Severity: diag.SeverityError, Address: "team.t"}}
 	})
-	if got != p {
-		t.Errorf("got %+v, want %v", got, p)
+	if got.Plan != p.Plan {
+		t.Errorf("got %+v, want %v", got.Plan, p.Plan)
 	}
 }
 

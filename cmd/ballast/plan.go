@@ -59,14 +59,15 @@ func runPlan(c *cli.Context) error {
 		return flagErrors
 	}
 	o := optionsOf(c, pathArgument(c))
+	explains := c.String("explain") != ""
 	var planned workflow.Planned
-	if base := c.String("base"); base != "" {
+	if base := c.String("base"); base != "" && !explains { // -explain ignores BALLAST_BASE, and refuses -base.
 		planned = workflow.Review(c.Context, o, base)
 	} else {
 		planned = workflow.Plan(c.Context, o)
 	}
 	in := invocationOf(c.App)
-	if c.String("explain") != "" {
+	if explains {
 		return explain(c, in.Loaded, planned)
 	}
 	if out != "" && o.Dir != "." {
