@@ -111,6 +111,39 @@ func TestTheTargetDiesAndComesBack(t *testing.T) {
 	l.expectConverged(d, "")
 }
 
+func TestProgressNamesADownBrokerInsteadOfTheTimeLeft(t *testing.T) {
+	t.Parallel()
+	for role, id := range map[string]state.BrokerID{"the receiver": 5, "the only source": 1} {
+		t.Run(role, func(t *testing.T) {
+			l := newLab(t, liveTopic("orders", 500*mb, list(1)), liveTopic("other", 1000*mb, list(2)))
+			p := l.plan(desiredState(5*mb, pinnedTopic("orders", list(1, 5)), pinnedTopic("other", list(2, 4))))
+			var killed, back time.Time
+			l.once(copying, func() {
+				l.must(l.KillBroker(id))
+				killed = l.clock.Now()
+				l.after(time.Minute, func() { l.must(l.RestartBroker(id)); back = l.clock.Now() })
+			})
+			l.expectDone(p)
+			var isNamed, hasEstimateAgain bool
+			for _, e := range l.events {
+				if e.Kind != event.Progressed {
+					continue
+				}
+				isNamed = isNamed || strings.Contains(e.Message, fmt.Sprintf("waiting for broker %d (down)", id))
+				hasEstimate := e.Progress.Left > 0
+				hasEstimateAgain = hasEstimateAgain || (hasEstimate && e.At.After(back))
+				// The rate covers 15 seconds, so it still includes the outage shortly after the restart.
+				if hasEstimate && e.At.After(killed) && e.At.Before(back.Add(5*time.Second)) {
+					t.Errorf("%s after the kill, %.0f seconds are said to be left", e.At.Sub(killed), e.Progress.Left)
+				}
+			}
+			if !isNamed || !hasEstimateAgain {
+				t.Errorf("the broker is named: %t, an estimate returns: %t; want both\n%s", isNamed, hasEstimateAgain, l.eventLog())
+			}
+		})
+	}
+}
+
 func TestAStalledMoveIsTakenBackIfThePlanSaysSo(t *testing.T) {
 	t.Parallel()
 	l := newLab(t, liveTopic("orders", 100*mb, list(1, 3)))

@@ -40,11 +40,13 @@ type Pace struct {
 	Behind []state.TopicPartition `json:"falling_behind,omitempty"`
 	// AtLowestRate has the brokers that have copied at the lowest rate for a minute or more.
 	AtLowestRate []state.BrokerID `json:"lowest_rate_brokers,omitempty"`
+	// Down has the brokers that are down, and without which some copies in progress cannot continue.
+	Down []state.BrokerID `json:"down_brokers,omitempty"`
 }
 
 // String returns words such as "42 MB/s, write delay 31 ms, limited by the throttle".
 func (p Pace) String() string {
-	parts := []string{phrase.Bytes(int64(p.Rate)) + "/s", p.Delay(), p.Reason()}
+	parts := []string{phrase.Bytes(int64(p.Rate)) + "/s", p.Delay(), p.Reason(), p.Waiting()}
 	return strings.Join(slices.DeleteFunc(parts, func(part string) bool { return part == "" }), ", ")
 }
 
@@ -54,6 +56,14 @@ func (p Pace) Delay() string {
 		return ""
 	}
 	return "write delay " + milliseconds(*p.WriteDelay)
+}
+
+// Waiting returns words such as "waiting for broker 5 (down)", or "" if no copy needs a broker that is down.
+func (p Pace) Waiting() string {
+	if len(p.Down) == 0 {
+		return ""
+	}
+	return "waiting for " + phrase.Brokers(p.Down) + " (down)"
 }
 
 // Reason returns words such as "limited by the throttle", or "" if no limit is known.

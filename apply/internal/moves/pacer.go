@@ -211,6 +211,8 @@ func (p *pacer) pace() throttle.Pace {
 		}
 	}
 	slices.SortFunc(pace.Behind, state.TopicPartition.Compare)
+	needed := p.neededBrokers()
+	pace.Down = state.Without(needed, p.session.View.Live(needed))
 	if p.throttles.rates != nil {
 		pace.LimitedBy, pace.Slowed = p.throttles.rates.Limit(p.session.Clock.Now())
 	}
@@ -220,6 +222,38 @@ func (p *pacer) pace() throttle.Pace {
 		pace.Gate = blocker.Gate
 	}
 	return pace
+}
+
+// neededBrokers returns the brokers that the copies in progress need in order to continue, sorted.
+func (p *pacer) neededBrokers() (brokers []state.BrokerID) {
+	for _, m := range p.dirMoves {
+		if m.Status == step.Submitted {
+			brokers = state.Union(brokers, m.replica.Broker)
+		}
+	}
+	for _, m := range p.queue.front {
+		if m.Status == step.Submitted && len(m.receivers) > 0 && !m.Unrelated {
+			brokers = state.Union(brokers, m.neededBrokers(p.session.View.Partition(m.Partition()))...)
+		}
+	}
+	slices.Sort(brokers)
+	return brokers
+}
+
+// neededBrokers returns the receivers and the sender of a move's unfinished copies. If the partition has no leader,
+// it returns all brokers that had a replica before the move, in place of the sender.
+func (m *move) neededBrokers(p *state.Partition) []state.BrokerID {
+	if p == nil {
+		return nil
+	}
+	unfinished := state.Without(m.receivers, p.ISR)
+	switch {
+	case len(unfinished) == 0:
+		return nil
+	case p.Leader == state.NoLeader:
+		return state.Union(unfinished, m.sources...)
+	}
+	return state.Union(unfinished, p.Leader)
 }
 
 // recordPace writes the pace to the journal once per paceEvery, as long as the run waits for moves.

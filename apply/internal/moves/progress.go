@@ -43,6 +43,9 @@ type progressReporter struct {
 	adopted []*move
 	// lastSampleIncomplete is true if the last sample lacks the bytes of an adopted move.
 	lastSampleIncomplete bool
+	// interruptedAt is the last time at which a copy needed a broker that was down or did not answer. A rate that
+	// includes that time says nothing about the time left.
+	interruptedAt time.Time
 }
 
 // report emits a progress event, at most once per second and only while moves run or finish. It computes
@@ -74,7 +77,9 @@ func (pr *progressReporter) report(s *session.Session, pace throttle.Pace) {
 	pr.addSample(sample{now, p.BytesDone})
 	if first := pr.samples[0]; now.After(first.at) && p.BytesDone > first.bytes {
 		p.Rate = float64(p.BytesDone-first.bytes) / now.Sub(first.at).Seconds()
-		p.Left = float64(p.Bytes-p.BytesDone) / p.Rate
+		if first.at.After(pr.interruptedAt) {
+			p.Left = float64(p.Bytes-p.BytesDone) / p.Rate
+		}
 	}
 	pr.rate = p.Rate
 	s.Emit(event.Event{Kind: event.Progressed, Progress: &p, Message: pr.describe(&p)})
@@ -105,15 +110,18 @@ func (pr *progressReporter) addSample(latest sample) {
 	}
 }
 
-// describe returns the message of a progress event. If there are no bytes to copy, it only counts the moves.
+// describe returns the message of a progress event. If there are no bytes to copy, it has no sizes and no rate.
 func (pr *progressReporter) describe(p *event.Progress) string {
 	message := fmt.Sprintf("%d of %s done", p.MovesDone, phrase.Count(p.Moves, "move"))
-	if p.Bytes == 0 {
-		return message
+	if p.Bytes > 0 {
+		message += fmt.Sprintf(", %s of %s copied", phrase.Bytes(p.BytesDone), phrase.Bytes(p.Bytes))
 	}
-	message += fmt.Sprintf(", %s of %s copied", phrase.Bytes(p.BytesDone), phrase.Bytes(p.Bytes))
-	if len(pr.samples) > 1 { // A rate needs two samples.
+	hasRate := p.Bytes > 0 && len(pr.samples) > 1 // A rate needs two samples.
+	switch {
+	case hasRate:
 		message += ", " + p.Pace.String()
+	case len(p.Down) > 0:
+		message += ", " + p.Waiting()
 	}
 	return message
 }

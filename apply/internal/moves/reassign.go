@@ -326,6 +326,11 @@ func (k *Reassign) Ended(tasks []*step.Task) error {
 	k.space.refresh()
 	k.meter.warnOfBacklogs()
 	pace := k.pacer.pace()
+	// Kafka lists a killed broker as alive until its session expires. Until then, the broker only fails to answer.
+	needsSilentBroker := slices.ContainsFunc(k.pacer.neededBrokers(), k.meter.isUnresponsive)
+	if len(pace.Down) > 0 || needsSilentBroker {
+		k.progress.interruptedAt = k.session.View.At
+	}
 	k.progress.report(k.session, pace)
 	pace.Rate = k.progress.rate
 	if err := k.pacer.recordPace(pace); err != nil {

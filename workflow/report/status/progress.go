@@ -100,7 +100,10 @@ func (p *Progress) addRate(earlier *Progress, seconds float64) {
 	}
 	rate := float64(copied) / seconds
 	p.Rate = &rate
-	p.Left = new(float64(p.Bytes-p.BytesDone) / rate)
+	waitsForDownBroker := p.Pace != nil && len(p.Pace.Down) > 0
+	if !waitsForDownBroker {
+		p.Left = new(float64(p.Bytes-p.BytesDone) / rate)
+	}
 }
 
 // accountForSlowestCopy makes sure that Progress.Left is at least the time that the slowest copy still needs.

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"ballast/apply/journal"
+	"ballast/apply/throttle"
 	"ballast/planner/plans"
 	"ballast/state"
 )
@@ -50,5 +51,13 @@ func TestAPlanThatCannotBeDecodedIsUnread(t *testing.T) {
 	rep.addProgress(&state.Snapshot{}, &journal.State{Begin: &journal.Begin{Plan: []byte("{}")}}, nil)
 	if rep.Progress != nil || len(rep.Unread) != 1 || rep.Unread[0].What != state.PartPlan {
 		t.Errorf("got %+v, want Progress = nil, len(Unread) = 1 and Unread[0].What = %v", rep, state.PartPlan)
+	}
+}
+
+func TestNoTimeIsEstimatedWhileCopiesWaitForADownBroker(t *testing.T) {
+	p := Progress{Bytes: 1e9, BytesDone: 10, Pace: &throttle.Pace{Down: ids{5}}}
+	p.addRate(&Progress{}, 10)
+	if p.Rate == nil || p.Left != nil {
+		t.Errorf("got %+v, want a rate and no time left", p)
 	}
 }

@@ -312,7 +312,7 @@ func progressWords(e event.Event) string {
 // barWords returns the text beside the progress bar. It leaves out parts that do not fit into the
 // given columns, because a line that wraps cannot be redrawn in place.
 func barWords(p *event.Progress, width int) string {
-	parts := []string{p.Delay()}
+	parts := []string{p.Delay(), p.Waiting()}
 	knowsTimeLeft := p.Left >= 0
 	if knowsTimeLeft && p.MovesDone < p.Moves {
 		parts = append(parts, formatSeconds(max(int64(p.Left), 1))+" left")

@@ -90,6 +90,16 @@ func TestATextLogShowsOnlyTheFirstThrottle(t *testing.T) {
 	}
 }
 
+func TestTheBarNamesABrokerThatIsDown(t *testing.T) {
+	p := &event.Progress{Moves: 12, MovesDone: 4, Bytes: 3e12, BytesDone: 1e12, Left: -1}
+	p.Pace = throttle.Pace{WriteDelay: new(0.12), Down: []state.BrokerID{5}}
+	var b strings.Builder
+	NewEvents(&b, EventOptions{Bar: true, Options: layout.Options{Width: 80}}).Event(event.Event{Kind: event.Progressed, Progress: p})
+	if got := b.String(); !strings.Contains(got, "waiting for broker 5 (down)") || strings.Contains(got, "left") {
+		t.Errorf("got %q, want broker 5 and no time left", got)
+	}
+}
+
 func TestTheBarShowsTheWriteDelayAtAnyWidth(t *testing.T) {
 	p := &event.Progress{Moves: 1200, MovesDone: 400, Bytes: 3e12, BytesDone: 1e12, Left: 8 * 3600}
 	p.Pace = throttle.Pace{Rate: 70e6, WriteDelay: new(0.12), LimitedBy: throttle.ByProducers, Slowed: []state.BrokerID{4}}

@@ -208,7 +208,7 @@ func applyWords(d *status.Report) string {
 		if p.Bytes > 0 {
 			line += fmt.Sprintf(", %s of %s (%d %%)", phrase.Bytes(p.BytesDone), phrase.Bytes(p.Bytes), 100*p.BytesDone/p.Bytes)
 		}
-		if p.Rate != nil && isRunning {
+		if p.Rate != nil && p.Left != nil && isRunning {
 			line += ", " + secondsLeft(p.Left) + " left at the present " + measuredRate(p.Rate)
 		}
 		lines = append(lines, line+".")
