@@ -38,6 +38,7 @@ var remedyCases = []remedyCase{
 	{purpose: "If it never comes back", command: "check", isUrgent: true, setup: steps(stopping(4))},
 	{purpose: "If it never comes back", command: "plan", isUrgent: true, setup: steps(stopping(4))},
 	{purpose: "If no run is rebuilding them", command: "status", isUrgent: true, hcl: `broker "4" { dead = true }`, setup: steps(stopping(4))},
+	{purpose: "If no run is rebuilding them", command: "check", isUrgent: true, hcl: `broker "4" { dead = true }`, setup: steps(stopping(4))},
 	{
 		purpose: "For those brokers that never come back", command: "status", isUrgent: true,
 		cluster: edits(inRacks("", "", "", "", "")),

@@ -21,9 +21,10 @@ import (
 
 // Codes of the findings about brokers that other packages refer to.
 const (
-	BrokerDown   = "broker_down"
-	BrokerEmpty  = "broker_empty"
-	LogDirFailed = "log_dir_failed"
+	BrokerDown       = "broker_down"
+	BrokerEmpty      = "broker_empty"
+	BrokerNotRebuilt = "broker_not_rebuilt"
+	LogDirFailed     = "log_dir_failed"
 )
 
 // brokersDown names the brokers that should run and do not. That includes brokers that are no longer registered,

@@ -203,13 +203,13 @@ func brokersNotRebuilt(c *cluster) []Finding {
 	left := rebuildableOn(dead...)
 	stillHas := english.PluralWord(len(dead), "is dead, and still has", "are dead, and still have")
 	return []Finding{{
-		Code:    "broker_not_rebuilt",
+		Code:    BrokerNotRebuilt,
 		Address: plans.BrokerAddress(dead[0]),
 		Source:  blocks[0].Source,
 		Summary: fmt.Sprintf("%s %s replicas of %s",
 			phrase.Capitalize(phrase.Brokers(dead)), stillHas, phrase.Count(len(left), "partition")),
 		Detail:     spareBrokerAdvice(c, left),
-		Remedies:   []diag.Remedy{rebuild(dead...)},
+		Remedies:   []diag.Remedy{Rebuild(dead...)},
 		Partitions: left,
 	}}
 }

@@ -89,11 +89,11 @@ func describeFailing(live *state.Snapshot, failing []state.TopicPartition, toReb
 	}
 	slices.Sort(toRebuild)
 	f.Detail += "This plan does not cover the lost replicas of " + phrase.Brokers(toRebuild) + "."
-	return f.with(rebuild(toRebuild...))
+	return f.with(Rebuild(toRebuild...))
 }
 
-// rebuild returns the remedy for the replicas of brokers, or of their log dirs, that are already declared dead.
-func rebuild(dead ...state.BrokerID) diag.Remedy {
+// Rebuild returns the remedy for the replicas of brokers, or of their log dirs, that are already declared dead.
+func Rebuild(dead ...state.BrokerID) diag.Remedy {
 	return diag.Remedy{
 		Purpose: "If no run is rebuilding them",
 		Command: phrase.ApplyBrokersCommand(dead...),

@@ -120,7 +120,7 @@ func stuckPartitions(p *placedPlan) (found []Finding) {
 				// If a broker is already declared dead, but this plan does not empty it, the remedy is a plan that does.
 				isRebuildLeftOut := p.config.DeclaredBroker(row.ID).Dead && !row.Drains
 				if isRebuildLeftOut {
-					f.Remedies = []diag.Remedy{rebuild(row.ID)}
+					f.Remedies = []diag.Remedy{Rebuild(row.ID)}
 				} else if words.remedies != nil {
 					f.Remedies = words.remedies(row.ID)
 				}

@@ -66,7 +66,8 @@ func Make(seen Observation, o Options) (*Report, error) {
 	controller, otherUnread := missingController(unread)
 	unreadReasons, unreadWarnings := c.unreadFindings(otherUnread)
 	quorumReasons, quorumWarnings := c.quorumFindings()
-	reasons := slices.Concat(controller, c.missingBrokers(), quorumReasons, unreadReasons, partitions)
+	deadReasons, deadWarnings := c.deadBrokerFindings()
+	reasons := slices.Concat(controller, c.missingBrokers(), deadReasons, quorumReasons, unreadReasons, partitions)
 	if seen.Snapshot.NotOffered.Replicas && len(stopping) > 0 {
 		const summary = "The cluster does not list its replicas, so the effect of a stop is unknown"
 		reasons = []Finding{{Code: NotOffered, Summary: summary}}
@@ -76,6 +77,7 @@ func Make(seen Observation, o Options) (*Report, error) {
 	r.Warnings = state.NotNil(slices.Concat(
 		c.unfinishedDrains(d),
 		c.emptyBrokers(d),
+		deadWarnings,
 		quorumWarnings,
 		accepted,
 		unreadWarnings,
@@ -299,6 +301,38 @@ func (c checker) missingBrokers() (found []Finding) {
 		}
 	}
 	return found
+}
+
+// deadBrokerFindings judges the replicas that are still on brokers that are declared dead. They fail a check of the
+// present health. The check of a stop only warns of them, since it fails anyway if a partition cannot survive the stop.
+func (c checker) deadBrokerFindings() (reasons, warnings []Finding) {
+	var dead []state.BrokerID
+	var partitions []state.TopicPartition
+	for tp, p := range c.Snapshot.Partitions {
+		expected := state.Without(p.Replicas, p.Adding)
+		lost := lists.Filter(expected, func(id state.BrokerID) bool { return c.brokers[id].isLost })
+		// A partition without a leader cannot be rebuilt. It fails the check because it is offline.
+		if len(lost) > 0 && p.Leader != state.NoLeader {
+			dead = state.Union(dead, lost...)
+			partitions = append(partitions, tp)
+		}
+	}
+	if len(dead) == 0 {
+		return nil, nil
+	}
+	slices.Sort(dead)
+	f := Finding{
+		Code:       NotRebuilt,
+		Summary:    "The replicas of dead " + phrase.Brokers(dead) + " are not rebuilt yet",
+		Brokers:    dead,
+		Partitions: partitions,
+	}
+	if len(c.stopping) > 0 {
+		f.Detail = "Rebuild them before the restart if you can. `ballast status` shows how."
+		return nil, []Finding{f}
+	}
+	f.Remedies = []diag.Remedy{findings.Rebuild(dead...)}
+	return []Finding{f}, nil
 }
 
 // quorumFindings judges the KRaft quorum. Any voter that is down or lags fails a check of the present health. The

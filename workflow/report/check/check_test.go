@@ -116,6 +116,10 @@ func TestReasons(t *testing.T) {
 
 	claim("another broker is down", "broker_down", on(1, 2, 3, 4), down(4), stop(1))
 	claim("it is declared dead", "", on(1, 2, 3, 4), down(4), dead(4), stop(1))
+	claim("a dead broker is not rebuilt", "broker_not_rebuilt", down(3), dead(3), isr(1, 2))
+	claim("it is still listed as alive", "broker_not_rebuilt", unread("log_dirs", "3"), dead(3))
+	claim("its rebuild is in progress", "broker_not_rebuilt", on(1, 2, 4, 3), adding(4), isr(1, 2), down(3), dead(3))
+	claim("it is rebuilt", "", down(4), dead(4))
 	claim("it has no replicas", "", down(4), stop(1))
 	claim("but it is a voter", "quorum_lost", voters(true, 1, 2, 4), down(4), stop(1))
 	claim("the broker itself is down", "", down(3), isr(1, 2), stop(3))
@@ -235,6 +239,7 @@ func TestWhatDoesNotFailACheckIsAWarning(t *testing.T) {
 		summary string
 	}{
 		"an empty broker":      {[]edit{down(4)}, check.BrokerEmpty, "Broker 4 is down"},
+		"a dead broker":        {[]edit{down(3), dead(3), stop(4)}, check.NotRebuilt, "dead broker 3"},
 		"an accepted outage":   {[]edit{on(1), isr(1), stop(1), accept("orders")}, check.Accepted, "1 accepted partition"},
 		"unread quotas":        {[]edit{unread(state.Quotas.Part(), "")}, check.Unknown, "Cannot read"},
 		"a snapshot":           {[]edit{func(s *scenario) { s.FromFile = true }}, check.Unknown, "does not show the KRaft quorum"},

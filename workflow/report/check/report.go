@@ -73,6 +73,7 @@ const (
 	NoController       Code = findings.NoController
 	QuorumLost         Code = "quorum_lost"
 	VoterDown          Code = findings.VoterDown
+	NotRebuilt         Code = findings.BrokerNotRebuilt // For a stop, this is only a warning.
 	Unknown            Code = "unknown"
 	NotOffered         Code = "not_offered" // The cluster never reports some data, which the check may need.
 	Offline            Code = "offline"
