@@ -248,6 +248,21 @@ type BrokerClass struct {
 	Source  diag.Source `json:"-"`
 }
 
+// Class returns the broker class with the given name, or nil.
+func (d *Desired) Class(name string) *BrokerClass {
+	for i := range d.Classes {
+		if d.Classes[i].Name == name {
+			return &d.Classes[i]
+		}
+	}
+	return nil
+}
+
+// Has reports whether the class names a broker or its rack. A nil class has no brokers.
+func (c *BrokerClass) Has(id state.BrokerID, rack string) bool {
+	return c != nil && (slices.Contains(c.Brokers, id) || slices.Contains(c.Racks, rack))
+}
+
 // Topic is a declared topic.
 type Topic struct {
 	Name string

@@ -191,7 +191,7 @@ func temporaryMinISRs(c *clusterModel, topics []*topicModel) (out []plans.Tempor
 // have their default value are left out.
 func declaredPlacementRules(d *config.Desired, want *config.Topic) map[string]string {
 	blocks := map[string]any{"replicas": want.Replicas, "leaders": want.Leaders}
-	if class := classOf(d, want); class != nil {
+	if class := d.Class(want.Replicas.Class); class != nil {
 		blocks["broker_class"] = config.Replicas{Brokers: class.Brokers, Racks: class.Racks}
 	}
 	rules := map[string]string{}

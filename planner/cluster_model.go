@@ -2,7 +2,6 @@ package planner
 
 import (
 	"cmp"
-	"slices"
 	"sync"
 
 	"ballast/config"
@@ -56,20 +55,7 @@ func (c *clusterModel) excludedBy(want *config.Topic, b *brokerModel) plans.Reas
 	if want == nil {
 		return ""
 	}
-	switch rules := &want.Replicas; {
-	case rules.Racks != nil && !slices.Contains(rules.Racks, b.Rack):
-		return plans.ReasonRackSet
-	case rules.Brokers != nil && !slices.Contains(rules.Brokers, b.ID):
-		return plans.ReasonBrokerSet
-	case rules.Class != "" && !b.isInClass(classOf(c.config, want)):
-		return plans.ReasonClass
-	}
-	return ""
-}
-
-// isInClass reports whether a class names the broker or its rack. A nil class has no brokers.
-func (b *brokerModel) isInClass(class *config.BrokerClass) bool {
-	return class != nil && (slices.Contains(class.Brokers, b.ID) || slices.Contains(class.Racks, b.Rack))
+	return plans.ExcludedBy(c.config, &want.Replicas, b.ID, b.Rack)
 }
 
 // ineligibility is why a topic cannot get new replicas on a broker. It completes the sentence "The broker is …".
@@ -118,14 +104,4 @@ func (c *clusterModel) eligible(want *config.Topic) []int16 {
 // factor that is outside of the scope.
 func (c *clusterModel) declaredFactor(t *topicModel) int {
 	return cmp.Or(c.declared.Topic(t.name), t.want).ReplicationFactor
-}
-
-// classOf returns the broker class that a topic names, or nil.
-func classOf(d *config.Desired, want *config.Topic) *config.BrokerClass {
-	for i := range d.Classes {
-		if want != nil && d.Classes[i].Name == want.Replicas.Class {
-			return &d.Classes[i]
-		}
-	}
-	return nil
 }

@@ -161,7 +161,7 @@ func unusableBrokers(c *clusterModel, want *config.Topic, eligibleAfterRestart [
 // the topic is restricted to racks, brokers have different weights, and a restarting broker's rack is
 // unknown. The topic is then not evened out, because a restart must not start moves.
 func hasUnknownShares(c *clusterModel, want *config.Topic) bool {
-	class := classOf(c.config, want)
+	class := c.config.Class(want.Replicas.Class)
 	isRestrictedToRacks := want.Replicas.Racks != nil || (class != nil && class.Racks != nil)
 	if !isRestrictedToRacks {
 		return false

@@ -53,7 +53,7 @@ func nameLists(d *config.Desired, want *config.Topic) []nameList {
 	for i := range lists {
 		lists[i].source = want.At(lists[i].rule)
 	}
-	if class := classOf(d, want); class != nil {
+	if class := d.Class(want.Replicas.Class); class != nil {
 		rule := fmt.Sprintf("broker_class %q", class.Name)
 		lists = append(lists, nameList{rule: rule, source: class.Source, racks: class.Racks, brokers: class.Brokers})
 	}

@@ -335,10 +335,7 @@ func (r *failureRisk) advice(topics []string) string {
 	sizes := r.usableBrokers()
 	for _, name := range topics {
 		t := r.cluster.snapshot.Topic(name)
-		survivors := 1 // One surviving replica keeps a partition online.
-		if r.effect == refusesWrites {
-			survivors = r.cluster.minISR(t)
-		}
+		survivors := r.survivorsNeeded(t)
 		switch needed, isPossible := replicasToSurvive(sizes, survivors); {
 		case !isPossible:
 			alternative := sentenceIf(survivors > 1, ", or lower min_insync_replicas")
@@ -353,12 +350,23 @@ func (r *failureRisk) advice(topics []string) string {
 		return "These topics need more in-sync replicas."
 	}
 	for _, name := range topics {
+		if advice := r.adviceOnRackRules(r.cluster.snapshot.Topic(name)); advice != "" {
+			return advice
+		}
 		if t := r.cluster.config.Topic(name); t != nil && ignoresUnevenRacks(t.Replicas.RackSpread) {
 			return fmt.Sprintf("Topic %q has rack_spread = %q, so ballast does not spread its replicas over the racks. "+
 				"Remove that setting.", name, t.Replicas.RackSpread)
 		}
 	}
 	return "Spread their replicas evenly over the racks."
+}
+
+// survivorsNeeded returns how many replicas of a partition must survive a failure to prevent the effect.
+func (r *failureRisk) survivorsNeeded(t *state.Topic) int {
+	if r.effect == refusesWrites {
+		return r.cluster.minISR(t)
+	}
+	return 1 // One surviving replica keeps a partition online.
 }
 
 func ignoresUnevenRacks(spread config.RackSpread) bool {

@@ -165,3 +165,24 @@ func TestTheAdviceNamesARackSpreadThatPreventsIt(t *testing.T) {
 		expect(t, only(t, "rack_failure", findings.Diagnose(d, cluster(topic("a", "", ids{1, 4})))).Detail, want)
 	}
 }
+
+func TestTheAdviceNamesARuleThatLeavesTooFewRacks(t *testing.T) {
+	// Brokers 1 and 4 are in rack a, brokers 2 and 5 in rack b, and broker 3 is in rack c.
+	s := cluster(topic("a", "min.insync.replicas 2", ids{1, 4, 2}))
+	s.Brokers = append(s.Brokers, state.Broker{ID: 5, Rack: "b", Alive: true})
+	for want, rules := range map[string]config.Replicas{
+		"2 racks by replicas.racks. Allow brokers in more racks, or raise replication_factor to 4.": {Racks: []string{"a", "b"}},
+
+		"2 racks by replicas.brokers. Allow brokers in more racks.": {Brokers: ids{1, 2, 4}},
+		"2 racks by replicas.class":                                 {Class: "fast"},
+		"because of replicas.per_rack":                              {PerRack: map[string]int{"a": 2, "b": 1}},
+		"because of replicas.pin":                                   {Pin: map[int32]ids{0: {1, 4, 2}}},
+		"Spread their replicas":                                     {Racks: []string{"a", "b", "c"}},
+	} {
+		d := &config.Desired{
+			Topics:  []config.Topic{{Name: "a", Replicas: rules}},
+			Classes: []config.BrokerClass{{Name: "fast", Racks: []string{"a", "b"}}},
+		}
+		expect(t, only(t, "rack_failure", findings.Diagnose(d, s)).Detail, want)
+	}
+}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 
+	"ballast/config"
 	"ballast/config/diag"
 	"ballast/state"
 )
@@ -116,6 +117,19 @@ const (
 	// ReasonTakeover means that a running reassignment of ballast is reordered or replaced.
 	ReasonTakeover Reason = "takeover"
 )
+
+// ExcludedBy returns the first rule of a replicas block that excludes a broker in the given rack, or "".
+func ExcludedBy(d *config.Desired, rules *config.Replicas, id state.BrokerID, rack string) Reason {
+	switch {
+	case rules.Racks != nil && !slices.Contains(rules.Racks, rack):
+		return ReasonRackSet
+	case rules.Brokers != nil && !slices.Contains(rules.Brokers, id):
+		return ReasonBrokerSet
+	case rules.Class != "" && !d.Class(rules.Class).Has(id, rack):
+		return ReasonClass
+	}
+	return ""
+}
 
 // Assignment is one partition that is new, moves or gets another leader. Before and After are
 // replica lists, with the preferred leader first. Before is empty for a new partition. If the
