@@ -228,3 +228,10 @@ func hasPreferredPlace(topo *topology, rules *placement.Topic, list []state.Brok
 	isPreferred := func(id state.BrokerID) bool { return rules.LeaderRank[topo.broker(id).index] < rules.LeaderRanks }
 	return slices.ContainsFunc(list, isPreferred)
 }
+
+// mayHavePreferredPlace is like hasPreferredPlace, but assumes that a broker whose rack is unknown can be in any rack.
+func mayHavePreferredPlace(topo *topology, t *topicModel, list []state.BrokerID) bool {
+	dependsOnRacks := len(t.want.Leaders.Racks) > 0 || len(t.want.Leaders.Sites) > 0
+	hasUnknownRack := func(id state.BrokerID) bool { return topo.broker(id).hasUnknownRack() }
+	return hasPreferredPlace(topo, t.rules, list) || (dependsOnRacks && slices.ContainsFunc(list, hasUnknownRack))
+}

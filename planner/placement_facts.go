@@ -203,17 +203,18 @@ func topicFacts(c *clusterModel, t *topicModel) findings.PlacedTopic {
 		return facts
 	}
 	if !t.outOfScope {
-		lacksPlace := func(i int) bool { return !hasPreferredPlace(topo, t.rules, t.after[i]) }
+		lacksPlace := func(i int) bool { return !mayHavePreferredPlace(topo, t, t.after[i]) }
 		facts.WithoutLeaderPlace = t.partitionsWhere(lacksPlace)
 		hasUsableBrokerInPlace := slices.ContainsFunc(topo.brokers, func(b brokerModel) bool {
-			return hasPreferredPlace(topo, t.rules, []state.BrokerID{b.ID}) && !b.drains && c.allows(t.want, &b)
+			mayBeAllowed := c.allows(t.want, &b) || b.hasUnknownRack()
+			return mayHavePreferredPlace(topo, t, []state.BrokerID{b.ID}) && !b.drains && mayBeAllowed
 		})
 		facts.LeaderPlaceIsClosed = !hasUsableBrokerInPlace
 	}
 	// Keeping a replica in the required place can take further moves, which a topic outside of the scope cannot start.
 	if t.role == rolePassive && t.want.Leaders.Required {
 		for _, a := range t.assignments() {
-			if hasPreferredPlace(topo, t.rules, a.Before) && !hasPreferredPlace(topo, t.rules, a.After) {
+			if hasPreferredPlace(topo, t.rules, a.Before) && !mayHavePreferredPlace(topo, t, a.After) {
 				tp := state.TopicPartition{Topic: t.name, Partition: a.Partition}
 				facts.LosingLeaderPlace = append(facts.LosingLeaderPlace, tp)
 			}

@@ -68,6 +68,10 @@ func (n nameList) checkRack(c *clusterModel, t *topicModel, rack string, r *diag
 	switch {
 	case slices.Contains(c.usedRacks(), rack):
 		return
+	case n.onlyLeaders && hasBrokerInUnknownRack(c.topology):
+		r.warn("rack_without_brokers", t.name, n.source,
+			fmt.Sprintf("%s names rack %q, which no live broker has", n.rule, rack),
+			listRacks(c.topology, rack)+siteAdvice(c.config, rack)+" Brokers with an unknown rack are down.")
 	case isDeclared || n.onlyLeaders:
 		r.warn("rack_without_brokers", t.name, n.source,
 			fmt.Sprintf("%s names rack %q, which the cluster does not have", n.rule, rack),
@@ -128,8 +132,12 @@ func canAwaitRack(topo *topology, t *topicModel) bool {
 	keepsCounts := t.live != nil && t.partitionCount() == len(t.live.Partitions) && t.factor() == t.live.UsualFactor()
 	hasLostReplicas := func(b brokerModel) bool { return b.dead && t.live.HasReplicasOn(b.ID) }
 	needsRebuild := slices.ContainsFunc(topo.brokers, hasLostReplicas)
-	mayBeInRack := func(b brokerModel) bool { return b.hasUnknownRack() && !b.drains }
-	return keepsCounts && !needsRebuild && slices.ContainsFunc(topo.brokers, mayBeInRack)
+	return keepsCounts && !needsRebuild && hasBrokerInUnknownRack(topo)
+}
+
+// hasBrokerInUnknownRack reports whether the rack of a broker that is meant to stay is unknown.
+func hasBrokerInUnknownRack(topo *topology) bool {
+	return slices.ContainsFunc(topo.brokers, func(b brokerModel) bool { return b.hasUnknownRack() && !b.drains })
 }
 
 // warnFutureBrokers names the declared brokers in scope that the plan cannot use yet.
