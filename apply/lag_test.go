@@ -122,7 +122,7 @@ func TestABrokerThatIsBehindHoldsOnlyItsOwnMoves(t *testing.T) {
 		d.Apply.Elections = config.Elections{Count: 1, Every: 10}
 		l.after(time.Minute, func() { l.ResumeMove("first", 0) })
 		l.expectDone(l.plan(d))
-		l.expectMessage("broker 4 does not yet show the move of")
+		l.expectMessage("broker 4 does not show the move of")
 		var starts []time.Duration
 		for _, e := range l.events {
 			if e.Kind == event.Submitted {
@@ -142,6 +142,22 @@ func TestACancelByAnotherToolIsNoticedDespiteALag(t *testing.T) {
 		l.expectMessage("another tool has cancelled its move")
 		if left := l.throttles(); left != "" {
 			l.Errorf("throttles are left: %s", left)
+		}
+	})
+}
+
+func TestACancelThatNoBrokerHasShownIsNotBlamedOnTheBrokers(t *testing.T) {
+	withLag(t, 0, []state.Topic{liveTopic("orders", 200*mb, list(1, 3))}, func(l *lab) {
+		l.StallMove("orders", 0)
+		isSubmitted := func(e event.Event) bool { return e.Kind == event.Submitted }
+		l.once(isSubmitted, func() { l.must(l.ForeignReassignment("orders", 0)) })
+		l.expectStopped(l.plan(impatient(pinnedTopic("orders", list(1, 5)))))
+		l.expectMessage("do not show the move of orders-0")
+		l.expectNoBlame()
+		for _, e := range l.events {
+			if e.Kind == event.GateWaiting && !strings.Contains(e.Blockers[0].Do, "behind, or the change was undone") {
+				l.Errorf("got the advice %q, want both possible causes", e.Blockers[0].Do)
+			}
 		}
 	})
 }

@@ -49,17 +49,19 @@ const PauseGate = "pause"
 // gate_timeout.
 const MetadataGate = "metadata"
 
-// MetadataBlocker returns the blocker for writes that some brokers do not show yet. The list of brokers is empty if
+// MetadataBlocker returns the blocker for writes that some brokers do not show. The list of brokers is empty if
 // they are not known. The argument what names the writes.
+//
+// A write that was undone before any broker showed it looks the same as one that is late. So the words blame neither.
 func MetadataBlocker(behind []state.BrokerID, what string) *Blocker {
-	const advice = "If this lasts, check the load and the logs of the brokers."
+	const advice = "Either the brokers are behind, or the change was undone. ballast cannot tell which yet."
 	switch len(behind) {
 	case 0:
-		return ClusterBlocker(MetadataGate, NoBroker, advice, "brokers do not yet show %s", what)
+		return ClusterBlocker(MetadataGate, NoBroker, advice, "brokers do not show %s", what)
 	case 1:
-		return ClusterBlocker(MetadataGate, behind[0], advice, "broker %d does not yet show %s", behind[0], what)
+		return ClusterBlocker(MetadataGate, behind[0], advice, "broker %d does not show %s", behind[0], what)
 	}
-	return ClusterBlocker(MetadataGate, NoBroker, advice, "%s do not yet show %s", phrase.Brokers(behind), what)
+	return ClusterBlocker(MetadataGate, NoBroker, advice, "%s do not show %s", phrase.Brokers(behind), what)
 }
 
 // IsLag reports whether b is at MetadataGate. It returns false if b is nil.

@@ -53,7 +53,7 @@ func TestAMergeWaitsForBrokersThatAreBehind(t *testing.T) {
 			applied, err := workflow.Apply(t.Context(), workflow.Options{Dir: b.dir}, request)
 			b.must(err)
 			log := strings.Join(said, "\n")
-			if applied.Exit != apply.ExitDone || !strings.Contains(log, "brokers 1, 2, 3 do not yet show") {
+			if applied.Exit != apply.ExitDone || !strings.Contains(log, "brokers 1, 2, 3 do not show") {
 				t.Errorf("got exit %d, want a wait for the brokers and exit 0:\n%s", applied.Exit, log)
 			}
 			b.checkNothingIsOpen()
