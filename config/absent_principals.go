@@ -71,7 +71,7 @@ func (l *loader) ignoreAbsentPrincipals(d *Desired) {
 		summary := fmt.Sprintf("Principal %s is declared absent, so it gets no %s", phrase.Quote(absent.Name), what)
 		detail := fmt.Sprintf("Remove this block, or the absent_principal block at %s.", absent.Source.Place())
 		warning := diag.WarningAt("principal_absent", summary, detail, at.Range())
-		// A warning without an address would appear in every team's pull request.
+		// Tie the warning to the principal. Without an address, it would appear in every team's pull request.
 		warning.Address = Grantee{Principal: absent.Name}.Address()
 		l.Set.Add(warning)
 	}
@@ -83,7 +83,8 @@ func (l *loader) ignoreAbsentPrincipals(d *Desired) {
 				warn(absent, "access", p.Source)
 			}
 			p.ACLs = denials
-			p.InRules = len(denials) // InRules counts the ACLs from allow and deny blocks. Only those can deny.
+			// InRules counts the ACLs from allow and deny blocks. All ACLs that are left come from deny blocks.
+			p.InRules = len(denials)
 		}
 	}
 	for _, b := range d.Values {

@@ -139,16 +139,19 @@ func (a *Access) Surplus() []state.ACL {
 // WithoutImplied returns the first list without the ACLs that an ACL of the second list implies. It
 // returns nil if none is left.
 func WithoutImplied(list, others []state.ACL) (left []state.ACL) {
-	targetOf := func(acl state.ACL) state.ACL {
+	// Only ACLs that differ in nothing but the operation can imply each other, so group the others that way.
+	withoutOperation := func(acl state.ACL) state.ACL {
 		acl.Operation = ""
 		return acl
 	}
-	byTarget := map[state.ACL][]state.ACL{}
+	groups := map[state.ACL][]state.ACL{}
 	for _, acl := range others {
-		byTarget[targetOf(acl)] = append(byTarget[targetOf(acl)], acl)
+		key := withoutOperation(acl)
+		groups[key] = append(groups[key], acl)
 	}
 	for _, acl := range list {
-		if !slices.ContainsFunc(byTarget[targetOf(acl)], func(other state.ACL) bool { return Implies(other, acl) }) {
+		candidates := groups[withoutOperation(acl)]
+		if !slices.ContainsFunc(candidates, func(other state.ACL) bool { return Implies(other, acl) }) {
 			left = append(left, acl)
 		}
 	}

@@ -69,8 +69,10 @@ func parseResource(text string, pattern PatternType) (state.Resource, error) {
 		return state.Resource{}, fmt.Errorf("%s is not a kind of resource; %w", phrase.Quote(kindText), err)
 	}
 	r := state.Resource{Kind: kind, Name: name, Prefixed: pattern == prefixedPattern}
-	// In Kafka, a * alone is a literal name that matches everything. It is not an empty prefix.
-	if pattern != byLastCharacter || name == state.Wildcard {
+	if pattern != byLastCharacter { // With a pattern_type, a * is part of the name.
+		return r, nil
+	}
+	if name == state.Wildcard { // In Kafka, a * alone is a literal name that matches everything, not an empty prefix.
 		return r, nil
 	}
 	r.Name, r.Prefixed = strings.CutSuffix(name, "*")
@@ -157,8 +159,8 @@ func checkUnusualNames(b *block, team *Team, principal string, hosts []string) {
 func isTooLong(text string) bool { return len(text) > math.MaxInt16 }
 
 func readRuleAttributes(b *block) aclRule {
-	// A principal can have several allow and deny blocks, so each records the lines of its
-	// attributes separately.
+	// The allow and deny blocks of a principal share b.lines. Start a new map, so that isSet does not see
+	// the attributes of an earlier block.
 	b.lines = map[string]diag.Source{}
 	r := aclRule{hosts: []string{state.Wildcard}}
 	var pattern PatternType

@@ -69,12 +69,13 @@ func (l *loader) readBrokers() []Broker {
 		first[in.name] = in
 		broker := Broker{ID: state.BrokerID(id), Weight: 1, Source: sourceOf(b.at)}
 		read(b, "drain", &broker.Drain, asBool)
-		// An explicit leaders = true or drain = false does more than the default: it undoes a demotion or a cordon.
 		leaders := true
 		read(b, "leaders", &leaders, asBool)
 		broker.NoLeaders = !leaders
+		// Unlike a missing attribute, an explicit leaders = true gives the broker its share of leaders back.
 		broker.Leads = b.isSet("leaders") && leaders
 		read(b, "dead", &broker.Dead, asBool)
+		// Likewise, an explicit drain = false removes the broker's cordon. A dead broker must be emptied anyway.
 		broker.Undrain = b.isSet("drain") && !broker.Drain && !broker.Dead
 		read(b, "rack", &broker.Rack, asText)
 		read(b, "weight", &broker.Weight, asInteger(1, 10_000))
@@ -103,9 +104,9 @@ func (l *loader) readClasses() []BrokerClass {
 			b.fail("invalid_broker_class", "Invalid broker_class "+phrase.Quote(c.Name),
 				"Set either brokers or racks.", syntax.DefRange)
 		}
-		if *b.failed {
+		if *b.failed { // Mark the class as broken: such a class has neither brokers nor racks.
 			c.Brokers = nil
-			c.Racks = nil // A class with neither brokers nor racks counts as broken.
+			c.Racks = nil
 		}
 		out = append(out, c)
 	}

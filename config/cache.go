@@ -42,6 +42,7 @@ func (l *loader) cachedFolder(d *Desired, team *Team, hidden map[string]bool) *t
 		return l.evaluateFolder(d, team, hidden)
 	}
 	topFolderHash := l.inputHash.Sum(nil)
+	// HasGeneralError is an input too: after such an error, evaluating a team's folder reports no unknown values.
 	inputs := fmt.Sprintf("%s %x %q %q %t", treeID, topFolderHash, l.clusterName(), l.ownPrincipal, l.HasGeneralError)
 	if cache.folders == nil {
 		cache.folders = map[string]*teamFolder{}
@@ -69,7 +70,8 @@ func (l *loader) noteWork(files []*hclfile.File, initialBudget int) {
 		return
 	}
 	spent := initialBudget - max(0, l.budget.Left)
-	cache.work += int64(spent + budget.FileCost)
+	const costPerFolder = budget.FileCost // Even an empty folder counts as much as one call of file().
+	cache.work += int64(spent + costPerFolder)
 	for _, f := range files {
 		cache.work += int64(len(f.Src) * parsingCost)
 	}

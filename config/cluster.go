@@ -35,8 +35,8 @@ func (l *loader) readCluster() Cluster {
 	b := l.open(cmp.Or(l.cluster, emptyBlock), l.ctx)
 	c := Cluster{Name: l.clusterName(), Source: sourceOf(b.at)}
 	placeReplicas := true
-	// Reviews of pull requests need place_replicas too, and cannot read the environment. So it is
-	// read in a scope without env().
+	// Read place_replicas before b.scope is set below, so that it cannot use env(). ballast needs its value for
+	// pull requests too, where it cannot read the environment.
 	read(b, "place_replicas", &placeReplicas, asBool)
 	c.Hosted = !placeReplicas
 	if c.Hosted {
@@ -75,12 +75,12 @@ func (l *loader) principalOf(sasl *block) string {
 		if e == nil {
 			continue
 		}
-		name, isPublic := l.plainText(e)
-		// By default, Kafka keeps only the first part of a Kerberos principal.
+		name, isKnown := l.plainText(e)
+		// By default, Kafka keeps only the first part of a Kerberos principal: "app/host@REALM" becomes "app".
 		if end := strings.IndexAny(name, "/@"); end >= 0 && attribute == "principal" {
 			name = name[:end]
 		}
-		if isPublic {
+		if isKnown {
 			return "User:" + name
 		}
 	}

@@ -141,6 +141,7 @@ func (l *loader) existsInCluster(syntax *hcl.Block, ctx *hcl.EvalContext) bool {
 			return false
 		}
 	}
+	// With a list per element of for_each, an "on" block that this element does not use can apply to another.
 	if names != nil && !hasClustersPerElement(syntax) {
 		b.warnOfUnusedOverrides(names)
 	}

@@ -22,7 +22,8 @@ import (
 type Consent struct {
 	// Any is set by allow_data_loss = true, which allows every loss.
 	Any bool
-	// Values maps a config to the only value that it can change to, in Kafka's units. Nil stands for a reset.
+	// Values maps a config to the only value that it can change to, in Kafka's units. A nil value allows a
+	// reset, which removes the override.
 	Values map[string]*string
 }
 

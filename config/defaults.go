@@ -63,7 +63,7 @@ func (l *loader) readPattern(syntax *hcl.Block) Pattern {
 	if p.Topics == nil {
 		p.Topics = []string{"*"} // The block has an error, and could be meant for any topic.
 	}
-	clear(b.lines) // The attributes read so far are not settings that topics inherit.
+	clear(b.lines) // Forget topics and undeclared, or readLayers would count them as settings that topics inherit.
 	p.layer = *readLayers(b)
 	statedPaths := slices.Collect(maps.Keys(p.stated))
 	if p.Undeclared && !slices.ContainsFunc(statedPaths, appliesToUndeclared) {
@@ -190,6 +190,7 @@ func (d *Desired) UndeclaredRules(topic string) (*Topic, []diag.Diagnostic) {
 	if !hasRules || wildcard.MatchAny(d.Unmanaged.Exclude, topic) {
 		return nil, nil
 	}
+	// The named defaults override these rules. With SpreadKeep, no replica moves only because of its rack.
 	below := Topic{Replicas: Replicas{RackSpread: SpreadKeep}}
 	if placesAll {
 		below = Topic{Replicas: d.Defaults.Replicas, Leaders: d.Defaults.Leaders, Lines: d.Defaults.Lines}
@@ -207,7 +208,7 @@ func (d *Desired) UndeclaredRules(topic string) (*Topic, []diag.Diagnostic) {
 			return nil, nil
 		}
 	}
-	if len(matches) == 0 {
+	if len(matches) == 0 { // Only the unnamed defaults block applies, and Load has already checked it.
 		return &t, nil
 	}
 	if matches.passesErrorTo(&t) || d.isBrokenClass(t.Replicas.Class) {
@@ -257,6 +258,7 @@ func (d *Desired) hasEnoughReplicasForJournal(rules *Topic) bool {
 		return len(r.Brokers) > journalMinISR
 	}
 	limitsBrokers := r.Racks != nil || r.Class != ""
+	// Assume one replica in each listed rack, or the default replication factor if that is higher.
 	intendedReplicas := max(len(r.Racks), d.Defaults.ReplicationFactor)
 	return !limitsBrokers || intendedReplicas > journalMinISR
 }

@@ -66,9 +66,10 @@ func (l *loader) evaluate(e hclsyntax.Expression, in scope) (cty.Value, bool) {
 		return cty.NilVal, false
 	}
 	known := v.IsWhollyKnown()
-	// Passing null to a function can make the value unknown without any error from HCL. A variable or local with an
-	// error has the same effect, but that error is already reported (HasGeneralError).
-	if !known && !in.allowsUnknown && !l.HasGeneralError {
+	// HCL reported no error, so an unknown value has two possible causes. One is a variable or local whose own
+	// error is already reported. The other is a null that was passed to a function.
+	mayFollowFromEarlierError := l.HasGeneralError
+	if !known && !in.allowsUnknown && !mayFollowFromEarlierError {
 		const detail = "It passes null to a function. Give that input a value."
 		l.add(diag.ErrorAt("invalid_expression", "The expression has no value", detail, e.Range()).About(in.topic))
 	}
@@ -231,7 +232,7 @@ func (l *loader) fileFunction(folder string, access secretAccess) function.Funct
 					phrase.Quote(path))
 			}
 			if access == noSecrets {
-				l.noteInput(path, src)
+				l.noteInput(path, src) // If this file changes, the cache must not reuse the teams' folders.
 			}
 			return cty.StringVal(string(src)), budget.CheckText(string(src))
 		},

@@ -57,6 +57,7 @@ var functionCosts = map[string]func(args []cty.Value) int{
 	"setintersection": setCost,
 	"setsubtract":     setCost,
 	"formatlist": func(args []cty.Value) int {
+		// formatlist calls format once per row. Assume that each row has the largest element of every list.
 		largestRow := slices.Clone(args)
 		for i, arg := range args {
 			largestRow[i] = largestElement(arg)
@@ -149,15 +150,15 @@ const (
 	maxCombinations = 100_000
 )
 
-// widthPattern matches a verb whose width or precision can exceed maxPadding, such as %5000s or %*d.
-var widthPattern = regexp.MustCompile(`%[^a-zA-Z%]*?([0-9]{4,}|\*)`)
+// oversizedVerb matches a verb whose width or precision can exceed maxPadding, such as %5000s or %*d.
+var oversizedVerb = regexp.MustCompile(`%[^a-zA-Z%]*?([0-9]{4,}|\*)`)
 
 func checkFormat(args []cty.Value) error {
 	if len(args) == 0 {
 		return nil
 	}
 	layout := strings.ReplaceAll(budget.TextOf(args[0]), "%%", "") // %% is a percent sign, and begins no verb.
-	if widthPattern.MatchString(layout) {
+	if oversizedVerb.MatchString(layout) {
 		return errors.New("a width or precision can have three digits, and cannot be *")
 	}
 	return nil
@@ -171,6 +172,7 @@ func checkIndent(args []cty.Value) error {
 	return nil
 }
 
+// checkJSON rejects JSON that is nested too deeply or has a huge number.
 func checkJSON(args []cty.Value) error {
 	depth := 0
 	decoder := json.NewDecoder(strings.NewReader(budget.TextOf(args[0])))

@@ -209,7 +209,8 @@ func withCheckOnce(f function.Function, check func([]cty.Value) error) function.
 	})
 }
 
-// lookup is cty's function of that name, but it also finds a known element in a map that has unknown ones.
+// lookup replaces cty's lookup, whose result is unknown if any element of the map is unknown. This one returns
+// the element for the key, even if other elements are unknown.
 var lookup = function.New(&function.Spec{
 	Params: stdlib.LookupFunc.Params(),
 	Type:   stdlib.LookupFunc.ReturnTypeForValues,

@@ -58,22 +58,22 @@ func (c *topicCheck) checkHosted() {
 	if !c.desired.Cluster.Hosted {
 		return
 	}
-	r, l := &c.Replicas, &c.Leaders
+	replicas, leaders := &c.Replicas, &c.Leaders
 	for _, rule := range []struct {
 		attribute string
 		isSet     bool
 	}{
-		{"replicas.racks", r.Racks != nil},
-		{"replicas.brokers", r.Brokers != nil},
-		{"replicas.class", r.Class != ""},
-		{"replicas.rack_spread", r.RackSpread == SpreadEven || r.RackSpread == SpreadDistinct},
-		{"replicas.per_rack", r.PerRack != nil},
-		{"replicas.pin", len(r.Pin) > 0},
-		{"replicas.balance", r.Balance == BalanceTopic},
-		{"leaders.racks", len(l.Racks) > 0},
-		{"leaders.brokers", len(l.Brokers) > 0},
-		{"leaders.sites", len(l.Sites) > 0},
-		{"leaders.balance", l.Balance == BalanceTopic},
+		{"replicas.racks", replicas.Racks != nil},
+		{"replicas.brokers", replicas.Brokers != nil},
+		{"replicas.class", replicas.Class != ""},
+		{"replicas.rack_spread", replicas.RackSpread == SpreadEven || replicas.RackSpread == SpreadDistinct},
+		{"replicas.per_rack", replicas.PerRack != nil},
+		{"replicas.pin", len(replicas.Pin) > 0},
+		{"replicas.balance", replicas.Balance == BalanceTopic},
+		{"leaders.racks", len(leaders.Racks) > 0},
+		{"leaders.brokers", len(leaders.Brokers) > 0},
+		{"leaders.sites", len(leaders.Sites) > 0},
+		{"leaders.balance", leaders.Balance == BalanceTopic},
 	} {
 		if rule.isSet {
 			c.found = append(c.found, c.desired.Cluster.needsPlacement(rule.attribute, c.At(rule.attribute)))

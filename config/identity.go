@@ -42,9 +42,11 @@ func (all Identities) WithID(id string) (Identity, bool) {
 	return Identity{}, false
 }
 
-// Match finds the block in another version of the configuration that is for the same cluster as own. The
-// receiver is the version that contains own. Blocks match by id. If either block has no id, they match if their labels
-// are equal, or if each version has only one block.
+// Match takes own, which is one of the receiver's blocks, and finds the block for the same cluster in other.
+// The receiver and other are two versions of one configuration.
+//
+// Blocks match by id. If either block has no id, they match if their labels are equal, or if each version has
+// only one block.
 func (all Identities) Match(own Identity, other Identities) (Identity, bool) {
 	if slices.Contains(other, own) {
 		return own, true
@@ -54,6 +56,7 @@ func (all Identities) Match(own Identity, other Identities) (Identity, bool) {
 	}
 	areOnlyBlocks := len(all) == 1 && len(other) == 1
 	for _, block := range other {
+		// The block does not have the id of own, so any block that WithID finds here is a different one.
 		_, matchesAnotherByID := all.WithID(block.ID)
 		isCounterpart := block.Label == own.Label || areOnlyBlocks
 		if !matchesAnotherByID && own.CouldBe(block) && isCounterpart {
@@ -92,8 +95,8 @@ func (l *loader) readIdentities(blocks []*hcl.Block) Identities {
 	return lists.Map(blocks, func(b *hcl.Block) Identity { return Identity{Label: b.Labels[0], ID: l.statedID(b)} })
 }
 
-// statedID returns the cluster_id of a block as evaluated from the files alone, or "". Every review and every
-// job gets the same answer, regardless of its flags and its environment.
+// statedID returns the cluster_id of a block as evaluated from the files alone, or "". Flags and
+// the environment do not affect the result.
 func (l *loader) statedID(b *hcl.Block) string {
 	stated := idAttribute(b)
 	if stated == nil || l.options.skipsIDs {
@@ -134,7 +137,9 @@ func (l *loader) checkIdentity(d *Desired) {
 	}
 	own := d.Identity()
 	// own.ID comes from the files alone, while ClusterID can also come from flags and the environment.
-	isOutsideOfFiles := own.ID != d.Cluster.ClusterID || !l.quietValue(stated.Expr).IsKnown()
+	isChangedFromOutside := own.ID != d.Cluster.ClusterID
+	// If env() or a variable has no value in this run, both ids can be "". The expression is then unknown.
+	isOutsideOfFiles := isChangedFromOutside || !l.quietValue(stated.Expr).IsKnown()
 	// Another error can also make the id unknown, so report this error only if there is no other.
 	if isOutsideOfFiles && !diag.HasErrors(l.All) {
 		l.add(diag.ErrorAt("invalid_value", "The cluster_id of cluster "+phrase.Quote(own.Label)+" is not in the files",

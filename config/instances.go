@@ -66,17 +66,18 @@ func (l *loader) expandForEach(syntax *hcl.Block, forEach *hclsyntax.Attribute) 
 		return []instance{in}
 	}
 	var all []instance
-	// Each instance evaluates the block again. Only for_each is evaluated just once.
+	// Each instance evaluates the whole block again, except for_each. The budget pays for that much source text.
 	repeatedBytes := budget.LengthOf(body) - budget.LengthOf(forEach)
-	// If all elements have the same clusters, dropOtherClusters has already checked the whole block.
-	hasOwnClusters := hasClustersPerElement(syntax)
+	// If the attribute "clusters" uses each.key or each.value, the loop checks it for every element.
+	// Otherwise dropOtherClusters has already checked it for the whole block.
+	clustersVaryByElement := hasClustersPerElement(syntax)
 	for _, each := range elements {
 		if l.budget.Spend(budget.InstanceCost+repeatedBytes/budget.BytesPerUnit) != nil {
 			l.reportBudget(forEach.Expr.Range())
 			return nil
 		}
 		ctx := each.context(l.ctx)
-		if hasOwnClusters && !l.existsInCluster(syntax, ctx) {
+		if clustersVaryByElement && !l.existsInCluster(syntax, ctx) {
 			continue
 		}
 		all = append(all, l.instanceOf(syntax, ctx))

@@ -86,12 +86,13 @@ func readLayers(b *block) *layer {
 	if override == nil {
 		return merged
 	}
-	// readLayer marks a whole layer as broken if its block has already failed. An invalid value in b must break only
-	// the topics that inherit it, so the "on" block must not share b's failed flag.
+	// Give the "on" block its own failed flag. With b's flag, one invalid value in b would mark the whole "on"
+	// layer as broken. That would break even the topics that do not inherit the value.
 	override.failed = new(bool)
 	top := readLayer(override)
 	*b.failed = *b.failed || *override.failed
 
+	// Where the "on" block hides an attribute of b, it replaces the value, the source line and any error.
 	merged.Settings = overlay(merged.Settings, top)
 	maps.DeleteFunc(merged.stated, func(path string, _ diag.Source) bool { return top.hides(path) })
 	maps.Copy(merged.stated, top.stated)
@@ -152,8 +153,8 @@ func readLayer(b *block) *layer {
 	return out
 }
 
-// overlay returns the settings of the first argument, overridden by those of the layers. The layers
-// have equal rank: each can hide attributes of the first argument, but not those of another layer.
+// overlay returns the settings of below, overridden by those of the layers. The layers have equal rank: each can
+// hide attributes of below, but not those of another layer. So all layers hide first, and only then add their values.
 func overlay(below Topic, layers ...*layer) Topic {
 	t := below
 	t.Config = map[string]string{}
@@ -204,6 +205,7 @@ func (l *layer) agrees(other *layer, path string) bool {
 // passesErrorTo reports whether a topic inherits a setting with an error from this layer.
 func (l *layer) passesErrorTo(t *Topic) bool {
 	for _, path := range l.invalid {
+		// t.Lines points to the value that the topic ends up with. If a higher layer overrides it, the lines differ.
 		comesFromThisLayer := t.Lines[path] == l.Settings.Lines[path]
 		if comesFromThisLayer {
 			return true

@@ -80,8 +80,8 @@ type Part struct {
 	// Team is nil, or chooses the teams whose folders are read. The other teams get their field Broken set,
 	// but cause no error.
 	Team func(*Team) bool
-	// Topic is nil, or chooses the topics that are read. The others count as undeclared, and the lines in
-	// diagnostics can be wrong.
+	// Topic is nil, or chooses the topics that are read. The others count as undeclared. Options.TopicIndex cuts
+	// their blocks out of the text, so the line numbers in diagnostics can be wrong.
 	Topic func(name string) bool
 }
 
@@ -211,7 +211,7 @@ type loader struct {
 	ownPrincipal string
 	// skippedVariables are declared, but not evaluated, because the blocks of Options.Blocks do not use them.
 	skippedVariables map[string]*variable
-	// policyBudgets has the budget that is left for evaluating policies on each team's topics.
+	// policyBudgets maps a team's name to the budget that is left for evaluating policies on its topics.
 	policyBudgets map[string]budget.Budget
 	budget        *budget.Budget
 	// inputHash is a hash of the files that the top folder has read. See noteInput.
@@ -344,9 +344,9 @@ func (l *loader) add(d diag.Diagnostic) {
 	l.Set.Add(d)
 }
 
-// onlyNeeded removes from the files all blocks except those of Options.Blocks, and the variables and locals
-// that these use. Commands such as status and cancel rely on it: they must work during an incident, even if
-// somebody has just merged an error in another block.
+// onlyNeeded keeps the blocks of Options.Blocks, and the variables and locals that they use. It removes
+// everything else from the files. Commands such as status and cancel rely on it: they must work during an
+// incident, even if somebody has just merged an error in another block.
 func (l *loader) onlyNeeded(files []*hclfile.File) []*hclfile.File {
 	kinds := l.options.Blocks
 	var all []*hclsyntax.Block
@@ -375,7 +375,7 @@ func (l *loader) removeUnneeded(file *hclsyntax.Body, used hclfile.NameSet) {
 	for _, b := range file.Blocks {
 		switch {
 		case b.Type == "locals":
-			b.Body.Blocks = nil
+			b.Body.Blocks = nil // A block inside of locals is an error, which must not stop the command.
 			maps.DeleteFunc(b.Body.Attributes, isUnusedLocal)
 			kept = append(kept, b)
 		case hclfile.CouldBeOneOf(l.options.Blocks, b.Type): // A misspelled type is kept, so that it is reported.

@@ -83,6 +83,7 @@ func (l *loader) readValues() (blocks []ValueBlock) {
 			if kind == state.Quotas {
 				e.Name = readQuotaEntity(b, in).String()
 			}
+			// A failed block can have an empty name, and would then only look like a duplicate.
 			if earlier, isRepeated := seen[e]; isRepeated && !*b.failed {
 				b.fail("duplicate_block", "Duplicate "+e.Words(), in.duplicateAdvice(earlier), in.nameAt)
 			}
@@ -194,7 +195,7 @@ func adviceForKey(kind *state.ValueKind, name string) string {
 	}
 	meant := intendedKey(kind, name)
 	switch {
-	case kind != state.BrokerDefaults:
+	case kind != state.BrokerDefaults: // All further advice is about the configs of brokers.
 		return "ballast does not know it." + phrase.Suggestion(meant)
 	case hasWord("password", "secret", "jaas", "ssl.", "sasl.", "listener"):
 		return "ballast manages neither secrets nor listeners. Remove the line, and set this config with kafka-configs."
@@ -258,6 +259,7 @@ func asValue(kind *state.ValueKind, key *state.ValueKey, given cty.Value) (strin
 		javaInfinity := strings.NewReplacer("+Inf", "Infinity", "-Inf", "-Infinity")
 		canonical = javaInfinity.Replace(strconv.FormatFloat(number, 'f', -1, 64))
 	}
+	// Topics can inherit the value, so it must also be valid for their config, which key.Topic names.
 	return canonical, topicconfig.CheckValue(key.Topic, canonical)
 }
 

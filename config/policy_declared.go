@@ -38,8 +38,8 @@ func (d *Desired) CheckDeclared() (failures []diag.Diagnostic) {
 	return failures
 }
 
-// certainFailures evaluates a policy whose input is partly unknown. It drops evaluation errors if the
-// condition reads an unknown value, since the real value could avoid the failing branch.
+// certainFailures evaluates a policy whose input is partly unknown. If the condition reads an unknown value, it
+// returns only violations and drops evaluation errors. With the real value, those errors might not occur.
 func (p *Policy) certainFailures(in PolicyInput) []diag.Diagnostic {
 	ctx := &hcl.EvalContext{Variables: in.declared}
 	isUnknown := func(r policyRead) bool {
@@ -62,11 +62,11 @@ func unknownPolicyValues() map[string]cty.Value {
 	return values
 }
 
-// declaredTopic returns the variable "topic", as far as the files state it.
-func (p *Policy) declaredTopic(t *Topic, team string, object cty.Type) cty.Value {
+// declaredTopic returns the variable "topic". The attributes that the files do not state are unknown.
+func (p *Policy) declaredTopic(t *Topic, team string, topicType cty.Type) cty.Value {
 	values := map[string]cty.Value{}
-	for name, attribute := range object.AttributeTypes() {
-		values[name] = cty.UnknownVal(attribute)
+	for name, attributeType := range topicType.AttributeTypes() {
+		values[name] = cty.UnknownVal(attributeType)
 	}
 	values["name"] = cty.StringVal(t.Name)
 	values["team"] = cty.StringVal(team)

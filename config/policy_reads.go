@@ -11,8 +11,8 @@ import (
 	"ballast/internal/lists"
 )
 
-// This file finds the values that the condition of a policy reads. If a topic already fails the policy, a
-// plan can still change the values that the condition does not read.
+// This file finds the values that the condition of a policy reads. The planner needs them for a topic that
+// already fails the policy. If a plan changes none of these values, that failure can be lowered to a warning.
 
 // policyRead is one reference to the variables topic, change or plan.
 type policyRead struct {
@@ -53,6 +53,7 @@ func (r policyRead) valueIn(ctx *hcl.EvalContext) cty.Value {
 // lookup(MAP, KEY, …), MAP[KEY], contains(keys(MAP), KEY), contains(LIST, WORD), and a comparison of
 // change.action with a word.
 func (l *loader) readsOf(condition hclsyntax.Expression) []policyRead {
+	// Both maps are keyed by a reference's place in the source. paths keeps it as written, while reads is narrowed.
 	paths := map[hcl.Range]hcl.Traversal{}
 	reads := map[hcl.Range]policyRead{}
 	for _, path := range condition.Variables() {
@@ -118,7 +119,7 @@ func (l *loader) selectionIn(node hclsyntax.Node) (valueSelection, bool) {
 			}
 			return valueSelection{kind: presenceOfWord, whole: e.Args[0], part: e.Args[1]}, true
 		}
-	case *hclsyntax.BinaryOpExpr:
+	case *hclsyntax.BinaryOpExpr: // The action is a word, so the only useful operators are == and !=.
 		if l.text(e.LHS.Range()) == "change.action" {
 			return valueSelection{kind: presenceOfWord, whole: e.LHS, part: e.RHS}, true
 		}

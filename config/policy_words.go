@@ -35,8 +35,8 @@ func (l *loader) checkPolicyWords(e hclsyntax.Expression) {
 			// The words to check can be on either side.
 			left, right := pair[0], pair[1]
 			leftOrigin, rightOrigin := originOf(left, loops), originOf(right, loops)
-			l.checkWords(leftOrigin, rightOrigin)
-			l.checkWords(rightOrigin, leftOrigin)
+			l.checkActionsAndRisks(leftOrigin, rightOrigin)
+			l.checkActionsAndRisks(rightOrigin, leftOrigin)
 			l.checkFields(editAttribute(left, loops), rightOrigin)
 			l.checkFields(editAttribute(right, loops), leftOrigin)
 		}
@@ -66,7 +66,8 @@ func comparedIn(node hclsyntax.Node) []hclsyntax.Expression {
 }
 
 // originOf returns the expression that an operand's values come from. For a loop variable, that is the loop's
-// collection. The argument loops must list outer loops before inner ones.
+// collection: in [for r in plan.risks : r == "x"], the origin of r is plan.risks.
+// The argument loops must list outer loops before inner ones.
 func originOf(operand hclsyntax.Expression, loops []*hclsyntax.ForExpr) hclsyntax.Expression {
 	switch e := hcl.UnwrapExpression(operand).(type) {
 	case *hclsyntax.ParenthesesExpr:
@@ -113,9 +114,11 @@ const anyElement = ""
 // [for e in plan.edits : e.field], it returns "plan", "edits", anyElement and "field". If the origin is unknown,
 // the result is empty or starts with anyElement.
 func pathOf(expression hclsyntax.Expression, loops []*hclsyntax.ForExpr) []string {
-	const stepsToList = 2 // The only list that matters here is plan.edits, whose path has two steps.
+	// elementOf turns the path of a list into the path of its elements. Only plan.edits matters here, which has
+	// two steps. A longer path, such as that of plan.edits[*].field, already has anyElement and stays as it is.
 	elementOf := func(path []string) []string {
-		if len(path) > stepsToList { // A loop or a splat has already selected the elements.
+		const stepsToEdits = 2
+		if len(path) > stepsToEdits {
 			return path
 		}
 		return append(path, anyElement)
@@ -154,8 +157,9 @@ func (l *loader) checkFields(attribute string, words hclsyntax.Expression) {
 	}
 }
 
-// checkWords reports constant strings that are compared with a subject, such as change.action, and can never match.
-func (l *loader) checkWords(subject, words hclsyntax.Expression) {
+// checkActionsAndRisks reports the words that the subject can never have, as in change.action == "remove".
+// It ignores subjects other than change.action, change.risks and plan.risks.
+func (l *loader) checkActionsAndRisks(subject, words hclsyntax.Expression) {
 	reference, isReference := subject.(*hclsyntax.ScopeTraversalExpr)
 	isEarlierVersion := l.options.EarlierThan != nil
 	if !isReference || isEarlierVersion { // An older ballast may have had other words.

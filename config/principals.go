@@ -178,7 +178,7 @@ func readActivity(b *block, principal string, activity Activity, team *Team) []s
 			return nil
 		}
 		if b.loader.budget.Spend(costOf(acl, team)) != nil {
-			return nil
+			return nil // The error stays in the budget, and the loader reports it later.
 		}
 		acls = append(acls, acl)
 	}

@@ -131,7 +131,7 @@ func (b *block) openInner(syntax *hclsyntax.Block) *block {
 	return in
 }
 
-// child returns a block without a header, which shares the lines and the errors of its parent.
+// child returns an inner block whose field at is still empty. It shares the fields lines and failed with b.
 func (b *block) child(name string, body *hclsyntax.Body) *block {
 	in := *b
 	in.body = body

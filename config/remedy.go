@@ -29,7 +29,7 @@ func (d *Desired) FitRemedy(r diag.Remedy) diag.Remedy {
 		exists := at.File != ""
 		needsClusters := (block.Type == "broker" || block.Type == "defaults") && len(d.Identities) > 1
 		switch {
-		case exists && len(blocks) == 1:
+		case exists && len(blocks) == 1: // r.In can name only one block. With several, a note lists those that exist.
 			r.In = header + " (" + at.Place() + ")"
 			text = body
 		case exists:

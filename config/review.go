@@ -101,7 +101,7 @@ func (l *loader) describeBlocks(kind string) map[string][]reviewLine {
 func (l *loader) describeBody(header string, body *hclsyntax.Body, indent string, inCluster bool) []reviewLine {
 	lines := []reviewLine{{shown: indent + header + " {"}}
 	for _, name := range slices.Sorted(maps.Keys(body.Attributes)) {
-		if name == "clusters" { // The block applies to this cluster, and the other clusters do not matter here.
+		if name == "clusters" { // Adding or removing another cluster changes nothing for this one.
 			continue
 		}
 		e := body.Attributes[name].Expr
@@ -178,7 +178,7 @@ func (l *loader) describeExpression(e hclsyntax.Expression) []reviewLine {
 	lines := []reviewLine{{shown: l.text(e.Range())}}
 	for _, name := range slices.Sorted(maps.Keys(inputs)) {
 		v := l.quietValue(inputs[name])
-		_, isFile := inputs[name].(*hclsyntax.FunctionCallExpr)
+		_, isFile := inputs[name].(*hclsyntax.FunctionCallExpr) // The only calls among the inputs are those of file().
 		if v.IsWhollyKnown() && !isFile {
 			lines = append(lines, reviewLine{shown: "# " + name + " = " + hclfile.ValueText(v)})
 		} else {

@@ -29,8 +29,8 @@ type secretAccess int
 
 const (
 	noSecrets secretAccess = iota
-	// environmentOnly allows env(). Messages show the value, so variables with credentials are
-	// refused.
+	// environmentOnly allows env(). Messages show the expression's value, so env() refuses environment variables
+	// that hold credentials.
 	environmentOnly
 	// allSecrets allows everything. Messages then show neither the value nor the reason for an error.
 	allSecrets
@@ -54,13 +54,14 @@ var credentialAttributes = []string{"password", "token", "cert_pem", "key_pem", 
 // An environment variable that was read in the private scope counts as a credential. From then on, env() refuses
 // that variable in the shown scope.
 func (l *loader) clusterScopes() (shown, private scope) {
-	isCredential := map[string]bool{}
+	isCredential := map[string]bool{} // The keys are names of environment variables.
 	variables := map[string]cty.Value{}
 	for name, v := range l.variables {
 		variables[name] = v.value
 		isCredential[variablePrefix+name] = v.sensitive
 	}
-	// Only the chosen cluster block is evaluated. So search the syntax, to find the other clusters' credentials too.
+	// Mark the environment variables that any cluster reads its credentials from. This searches the syntax, because
+	// the blocks of the other clusters are never evaluated.
 	for _, e := range l.credentialExpressions() {
 		for _, call := range callsOf(e, "env") {
 			if len(call.Args) > 0 {
@@ -298,7 +299,8 @@ func (l *loader) namesOf(references []hcl.Traversal) (names []string) {
 	return names
 }
 
-// withoutHidden returns the object var or local without the credentialInputs that are hidden from a team's folder.
+// withoutHidden deletes the entries that this folder cannot use from values, and returns the rest as an object.
+// The argument object is "var" or "local".
 func (l *loader) withoutHidden(object string, values map[string]cty.Value) cty.Value {
 	maps.DeleteFunc(values, func(name string, _ cty.Value) bool { return l.hidden[object+"."+name] })
 	return cty.ObjectVal(values)

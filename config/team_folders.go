@@ -117,6 +117,7 @@ func firstErrors(diags []diag.Diagnostic) []diag.Diagnostic {
 func (l *loader) loaderFor(team *Team, hidden map[string]bool) *loader {
 	own := *l // Both loaders share the maps that are not replaced below, such as files.
 	own.team = team
+	// Keep HasGeneralError, so that the team gets no errors that only follow from an error in the top folder.
 	own.Set = diag.Set{HasGeneralError: l.HasGeneralError}
 	own.budget = &budget.Budget{Left: budget.OfTeam}
 	own.blocks = map[string][]*hcl.Block{}
@@ -171,7 +172,8 @@ func (l *loader) addTeamFiles(team *Team) (names []string) {
 // submodules, symbolic links and .gitattributes files. A team could use these to hide a change from its
 // reviewers.
 func (l *loader) checkTeamFolder(folder string) {
-	refuse := func(names []string, summary, detail string) {
+	// refuse reports the first of the paths that is in the team's folder, or is that folder or one of its parents.
+	refuse := func(names []string, summaryFormat, detail string) {
 		i := slices.IndexFunc(names, func(name string) bool {
 			isInFolder := strings.HasPrefix(name, folder)
 			containsFolder := strings.HasPrefix(folder, strings.TrimSuffix(name, "/")+"/")
@@ -179,7 +181,7 @@ func (l *loader) checkTeamFolder(folder string) {
 		})
 		if i >= 0 {
 			l.isIncomplete = true
-			l.add(diag.ErrorAt("unreadable", fmt.Sprintf(summary, phrase.Quote(names[i])), detail, hcl.Range{}))
+			l.add(diag.ErrorAt("unreadable", fmt.Sprintf(summaryFormat, phrase.Quote(names[i])), detail, hcl.Range{}))
 		}
 	}
 	refuse(l.subfolders.Skipped, "Cannot read the folder %s",
@@ -190,8 +192,8 @@ func (l *loader) checkTeamFolder(folder string) {
 		"It changes how git checks out files. Remove it, or move its lines to the top of the repository.")
 }
 
-// checkOwner reports whether a team can declare a topic, and adds an error if not. The error must stop only the
-// plans of this team. If it were attributed to the topic, it would stop the plans of the topic's owner.
+// checkOwner reports whether a team can declare a topic, and adds an error if not. The error has no topic
+// address, so that it stops only this team's plans. With that address, it would stop the plans of the topic's owner.
 func (l *loader) checkOwner(d *Desired, team *Team, t *declaration) bool {
 	if t.nameUnknown || team.OwnsTopic(t.name) {
 		return true

@@ -97,8 +97,8 @@ func (d *Desired) Team(name string) (*Team, error) {
 }
 
 // ExpandTargets turns the values of -target into globs of addresses. For "team.NAME", it adds the addresses of
-// the team's topics and principals. For "principal.NAME", it adds that principal within each team. It returns
-// an error for a team that is unknown or has invalid globs.
+// the team's topics and principals. For "principal.NAME", it adds "team.*.principal.NAME", because teams can
+// declare that principal too. It returns an error for a team that is unknown or has invalid globs.
 func (d *Desired) ExpandTargets(targets []string) ([]string, error) {
 	var expanded []string
 	for _, target := range targets {

@@ -48,10 +48,12 @@ func checkTopic(t *Topic, d *Desired) []diag.Diagnostic {
 	return c.found
 }
 
-// rulesFor returns the configuration that a topic's block is checked against. For a git commit, the result has no
-// broker blocks. With them, a commit that drains a broker would cause an error in each topic that cannot leave it.
-// A merge leaves such topics in place instead. The planner still checks the topics that change.
-func (l *loader) rulesFor(d *Desired) *Desired {
+// desiredForTopicChecks returns d, but without its broker blocks if the files come from a git commit.
+//
+// Suppose that a commit drains broker 3, and a topic is pinned to that broker. Applying the merged commit must leave
+// this topic in place, and not fail. So the checks must not see the drain. The planner still checks the topics that
+// change.
+func (l *loader) desiredForTopicChecks(d *Desired) *Desired {
 	if l.options.Commit == nil {
 		return d
 	}
@@ -200,7 +202,7 @@ func (c *topicCheck) allowedBrokers() (allowed []state.BrokerID, allowedBy strin
 	var ofClass []state.BrokerID
 	for _, class := range c.desired.Classes {
 		if class.Name == c.Replicas.Class {
-			ofClass = class.Brokers
+			ofClass = class.Brokers // This is nil for a class of racks, whose brokers only the cluster knows.
 		}
 	}
 	listed := c.Replicas.Brokers

@@ -32,7 +32,8 @@ type configValue struct {
 // readConfig reads the attributes "config" and "min_insync_replicas" of a block. It returns false
 // if "config" is invalid as a whole, so that its keys are unknown.
 func readConfig(original *block) (configs map[string]configValue, keysKnown bool) {
-	// Read from a copy with its own lines. Topic.Lines must get "config.KEY", but not the names of these two attributes.
+	// read records each attribute's line in b.lines, for Topic.Lines. There, configs belong under "config.KEY", and
+	// not under "config" or "min_insync_replicas". So read from a copy of the block, whose lines are thrown away.
 	b := *original
 	b.lines = map[string]diag.Source{}
 	read(&b, "config", &configs, b.asConfigs)
@@ -158,8 +159,8 @@ func asConfigText(v cty.Value) (string, error) {
 	return asText(v)
 }
 
-// isConstantNull reports whether an expression is null without any variable or function. A
-// variable that happens to be null must not reset all configs of the defaults.
+// isConstantNull reports whether an expression is null without any variable or function.
+// `config = null` discards all configs of the defaults, but `config = var.x` must not, even if var.x is null.
 func isConstantNull(e hclsyntax.Expression) bool {
 	v, diags := e.Value(nil)
 	return !diags.HasErrors() && v.IsNull()

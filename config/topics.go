@@ -112,7 +112,7 @@ func (l *loader) readTopic(t *declaration, d *Desired) {
 	topic.Source = own.Settings.Source
 	t.topic = &topic
 
-	errs := checkTopic(&topic, l.rulesFor(d))
+	errs := checkTopic(&topic, l.desiredForTopicChecks(d))
 	for _, c := range namedDefaults.conflicts() {
 		// Two defaults blocks can disagree about an attribute, as long as the topic does not inherit it.
 		if !own.hides(c.path) {
@@ -209,19 +209,20 @@ func (l *loader) reportCollision(d *Desired, first, second *declaration) {
 }
 
 // comparisonCost is the cost of checking the lists of a topic against each other. Each config key is compared
-// with ignore_config, each rack with replicas.racks, and each broker with replicas.brokers.
+// with ignore_config, each rack with replicas.racks, and each broker with replicas.brokers. Lists of names are
+// measured in bytes, because long names take longer to compare.
 func comparisonCost(t *Topic) int {
 	bytesOf := func(names ...[]string) int { return len(strings.Join(slices.Concat(names...), ",")) }
-	const inherited = 100 // This estimates the bytes of keys and racks that come from defaults.
-	keys := bytesOf(slices.Collect(maps.Keys(t.Config))) + inherited
-	racks := bytesOf(t.Leaders.Racks, t.Leaders.Sites, slices.Collect(maps.Keys(t.Replicas.PerRack)))
+	const inheritedBytes = 100 // This estimates the keys and racks that come from defaults.
+	keyBytes := bytesOf(slices.Collect(maps.Keys(t.Config))) + inheritedBytes
+	rackBytes := bytesOf(t.Leaders.Racks, t.Leaders.Sites, slices.Collect(maps.Keys(t.Replicas.PerRack)))
 	brokers := len(t.Leaders.Brokers)
 	for _, pin := range t.Replicas.Pin {
 		brokers += len(pin)
 	}
 	const comparisonsPerUnit = 16
-	keyComparisons := bytesOf(t.IgnoreConfig) * keys
-	rackComparisons := racks * (bytesOf(t.Replicas.Racks) + inherited)
+	keyComparisons := bytesOf(t.IgnoreConfig) * keyBytes
+	rackComparisons := rackBytes * (bytesOf(t.Replicas.Racks) + inheritedBytes)
 	brokerComparisons := brokers * len(t.Replicas.Brokers)
 	return (keyComparisons + rackComparisons + brokerComparisons) / comparisonsPerUnit
 }

@@ -25,17 +25,17 @@ func UnusedEdits(base, head *Loaded) (warnings []diag.Diagnostic) {
 		if before == nil || bytes.Equal(before, after) || !onBlockStart.Match(after) {
 			continue
 		}
-		earlier := statedTexts(file, before)
+		oldValuesByHeader := valuesByHeader(file, before)
 		for _, b := range blocksOf(file, after) {
-			old, existed := earlier[headerOf(b)]
+			oldValues, existed := oldValuesByHeader[headerOf(b)]
 			if !existed {
 				continue
 			}
-			values := overriddenEverywhere(b, head.Desired)
-			for _, path := range slices.Sorted(maps.Keys(values)) {
-				at := values[path].Range()
+			unused := overriddenEverywhere(b, head.Desired)
+			for _, path := range slices.Sorted(maps.Keys(unused)) {
+				at := unused[path].Range()
 				current := statedText{path: path, text: string(at.SliceBytes(after))}
-				if old[current] {
+				if oldValues[current] {
 					continue // The value was not edited.
 				}
 				name := phrase.OneLine(strings.TrimPrefix(path, "config."))
@@ -63,7 +63,7 @@ func overriddenEverywhere(b *hclsyntax.Block, d *Desired) map[string]hclsyntax.E
 	if !slices.Contains(clusters, d.Cluster.Name) {
 		return nil
 	}
-	delete(values, "config") // The keys of a computed config map are unknown.
+	delete(values, "config") // This path stands for computed config keys, which cannot be matched with overrides.
 	maps.DeleteFunc(values, func(path string, _ hclsyntax.Expression) bool {
 		usesValue := func(cluster string) bool { return overrides[cluster][path] == nil }
 		return slices.ContainsFunc(clusters, usesValue)
@@ -71,23 +71,28 @@ func overriddenEverywhere(b *hclsyntax.Block, d *Desired) map[string]hclsyntax.E
 	return values
 }
 
-// statedText is the source text of a value in a block, with the value's path.
+// statedText is a value as it is written in a block. For `partitions = 2 * 6`, the path is "partitions" and the
+// text is "2 * 6".
 type statedText struct{ path, text string }
 
-// statedTexts maps the header of each block in a file to the set of the block's values.
-func statedTexts(file string, src []byte) map[string]map[statedText]bool {
-	texts := map[string]map[statedText]bool{}
+// statedTextSet has the values that a block states outside of its "on" blocks.
+type statedTextSet map[statedText]bool
+
+// valuesByHeader returns the values of each block in a file. The keys are headers, such as `topic "orders"`.
+// Blocks with the same header share one set.
+func valuesByHeader(file string, src []byte) map[string]statedTextSet {
+	values := map[string]statedTextSet{}
 	for _, b := range blocksOf(file, src) {
 		header := headerOf(b)
-		if texts[header] == nil {
-			texts[header] = map[statedText]bool{}
+		if values[header] == nil {
+			values[header] = statedTextSet{}
 		}
 		for path, e := range hclfile.StatedValues(b) {
 			stated := statedText{path: path, text: string(e.Range().SliceBytes(src))}
-			texts[header][stated] = true
+			values[header][stated] = true
 		}
 	}
-	return texts
+	return values
 }
 
 // ConsentTexts returns the source text of each allow_data_loss in a file, by the line on which it begins.

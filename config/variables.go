@@ -70,7 +70,7 @@ func (l *loader) readVariables() {
 		l.variables[v.name] = v
 	}
 	inputs := l.inputs()
-	values := map[string]cty.Value{}
+	values := map[string]cty.Value{} // Blocks other than cluster see these values. The cluster block sees v.value.
 	for _, name := range slices.Sorted(maps.Keys(l.variables)) {
 		v := l.variables[name]
 		v.input = inputs[name]
@@ -201,7 +201,8 @@ func (l *loader) checkInCommit(v *variable, at hcl.Range) bool {
 	return fallsBackToDefault
 }
 
-// publicVariables returns the object var as the cluster block sees it, without the sensitive variables.
+// publicVariables returns the Variables for an hcl.EvalContext. The only key is "var". Its object has the values
+// that the cluster block sees, except for the sensitive ones.
 func (l *loader) publicVariables() map[string]cty.Value {
 	values := map[string]cty.Value{}
 	for name, v := range l.variables {
@@ -214,6 +215,7 @@ func (l *loader) publicVariables() map[string]cty.Value {
 
 // validateVariables evaluates the validation blocks.
 func (l *loader) validateVariables() {
+	// In a commit, a variable without a default can stay unknown. Its conditions then cannot be checked.
 	in := scope{ctx: l.ctx.NewChild(), seesOutsideValues: true, allowsUnknown: l.options.Commit != nil}
 	in.ctx.Variables = l.publicVariables()
 	for _, name := range slices.Sorted(maps.Keys(l.variables)) {

@@ -97,7 +97,8 @@ func (r Resource) Covers(other Resource) bool {
 // Overlaps reports whether two rules can apply to the same request.
 func (a ACL) Overlaps(b ACL) bool {
 	includesOperation := func(x, y ACL) bool {
-		x.Deny = false // Allows is false for every DENY rule, but only the operations matter here.
+		// Compare only the operations: ask about x's own resource, and treat x as an ALLOW rule.
+		x.Deny = false
 		return x.Allows(y.Operation, x.Resource)
 	}
 	shareAPrincipal := a.Principal == b.Principal || a.Principal == AnyUser || b.Principal == AnyUser

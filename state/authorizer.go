@@ -42,9 +42,9 @@ func (a *Authorizer) On(r Resource) ResourceACLs {
 
 // Attempt is an operation that a client asks for.
 type Attempt struct {
-	// Principal is AnyUser for a principal that no ACL names.
+	// Principal is the client's principal. Use AnyUser to ask about a principal that no ACL names.
 	Principal string
-	// Host is an address or a range. It is Wildcard for an address that no ACL names.
+	// Host is the client's address, or a range of them. Use Wildcard to ask about an address that no ACL names.
 	Host      string
 	Operation Operation
 }
@@ -65,7 +65,7 @@ func (a ACL) Matches(try Attempt) bool {
 		return false
 	}
 	namesOperation := a.Operation == try.Operation || a.Operation == OpAll
-	return namesOperation || a.Allows(try.Operation, a.Resource)
+	return namesOperation || a.Allows(try.Operation, a.Resource) // Allows adds the implied operations.
 }
 
 // isInRange reports whether an address, or a whole range, is within a range such as "10.0.0.0/8". Kafka 4.4 accepts

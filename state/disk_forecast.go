@@ -43,7 +43,7 @@ type Disk struct {
 // topicOnDisk lists a topic's growing or shrinking replicas on one disk.
 type topicOnDisk struct {
 	name      string
-	isChanged bool
+	isChanged bool // See TopicGrowth.Changed.
 	replicas  []*growth
 }
 
@@ -75,7 +75,7 @@ func NewDiskForecast(live, planned *Snapshot, declared func(BrokerID) int64) *Di
 	}
 	// Disk.Planned starts as the space in use. Subtract all live replicas from it, and then add all planned ones.
 	for tp, p := range live.Partitions {
-		f.subtractLive(p)
+		f.accountForLive(p)
 		if !p.Size.Known {
 			f.markUnknownSize(p, cmp.Or(planned.Partition(tp), &Partition{}))
 		}
@@ -145,11 +145,12 @@ func (f *DiskForecast) eachDisk(p *Partition, id BrokerID, path string, visit fu
 	}
 }
 
-// subtractLive subtracts the current size of a partition's replicas from Disk.Planned, so that only other files remain
-// counted. A disk with a declared capacity starts out empty, so there is nothing to subtract. For such a disk, the
-// size is added to Disk.Used instead.
-func (f *DiskForecast) subtractLive(p *Partition) {
-	subtract := func(id BrokerID, path string, bytes int64) {
+// accountForLive enters the current size of a partition's replicas in their disks. After all partitions, Disk.Used
+// includes the live replicas, and Disk.Planned does not:
+//   - If the broker reports its disk, both start as the space in use. So the size is subtracted from Planned.
+//   - If the capacity is declared, both start at 0. So the size is added to Used.
+func (f *DiskForecast) accountForLive(p *Partition) {
+	enter := func(id BrokerID, path string, bytes int64) {
 		f.eachDisk(p, id, path, func(d *Disk) {
 			if d.isDeclared {
 				d.Used += bytes
@@ -159,15 +160,15 @@ func (f *DiskForecast) subtractLive(p *Partition) {
 		})
 	}
 	for _, id := range p.Replicas {
-		subtract(id, p.LogDirs.On(id), p.Size.Bytes-p.LeftToCopy(id))
+		enter(id, p.LogDirs.On(id), p.Size.Bytes-p.LeftToCopy(id))
 	}
 	for id, future := range p.Future {
-		subtract(id, future.Path, future.Bytes)
+		enter(id, future.Path, future.Bytes)
 	}
 }
 
-// markUnknownSize handles a partition of unknown size. It drops each declared disk that holds a replica, and sets
-// MovesUnknownSizes on the other disks that gain or lose a replica.
+// markUnknownSize handles a partition of unknown size. A broker with a declared capacity gets no forecast if it holds a
+// replica. On the other brokers that gain or lose a replica, it sets MovesUnknownSizes.
 func (f *DiskForecast) markUnknownSize(live, planned *Partition) {
 	for _, id := range slices.Concat(live.Replicas, planned.Replicas) {
 		d := f.Broker(id)
@@ -276,6 +277,7 @@ func (d *Disk) WithBriefRatesFor(limit time.Duration) *Disk {
 	out.topics = slices.Clone(d.topics)
 	for i := range out.topics {
 		out.topics[i].replicas = lists.Map(d.topics[i].replicas, func(g *growth) *growth {
+			// trend.bytes is the whole change, which the trend may complete before the limit.
 			endsWithinLimit := g.trend.after(limit) == g.trend.bytes
 			if !g.isBrief || endsWithinLimit {
 				return g

@@ -197,7 +197,7 @@ type partitionTraffic struct {
 func (live *liveBrokers) partitions(measured, layout *Snapshot) iter.Seq[partitionTraffic] {
 	return func(yield func(partitionTraffic) bool) {
 		var pt partitionTraffic
-		unmeasured := &Partition{}
+		unmeasured := &Partition{} // A partition that the measured snapshot lacks counts as idle.
 		for _, topic := range layout.Topics {
 			measuredPartitions := cmp.Or(measured.Topic(topic.Name), &Topic{}).Partitions
 			for i := range topic.Partitions {
@@ -223,7 +223,7 @@ func (live *liveBrokers) partitions(measured, layout *Snapshot) iter.Seq[partiti
 
 // addReplicas fills pt.replicas with the replicas that p has after any move in flight. The argument
 // asMeasured is the same partition at the time of the measurement. A follower that was lagging at that
-// time counts as still lagging, so that a plan gets no credit for its catching up.
+// time counts as still lagging. Otherwise a plan would look better only because that follower catches up.
 func (live *liveBrokers) addReplicas(pt *partitionTraffic, asMeasured, p *Partition) {
 	for _, id := range p.Target() {
 		at, isAlive := live.indexOf(id)
@@ -233,9 +233,10 @@ func (live *liveBrokers) addReplicas(pt *partitionTraffic, asMeasured, p *Partit
 		b := live.brokers[at]
 		state := b.ReplicaState(p)
 		measuredState := state
-		if asMeasured != p {
+		if asMeasured != p { // Both are the same partition if the layout is the measured snapshot itself.
 			measuredState = b.ReplicaState(asMeasured)
 		}
+		// Keep the list in its order: the leader, the other electable replicas, and then the lagging ones.
 		switch {
 		case state.CanLead() && id == p.Leader:
 			pt.replicas = slices.Insert(pt.replicas, 0, at)

@@ -75,13 +75,14 @@ func (g *growth) at(d time.Duration) (ramp, Basis) {
 }
 
 // growthOfTopic forecasts each partition of a planned topic, or returns nil if none is expected to change. The live
-// topic is nil if it does not exist yet. isChanged reports whether the two topics differ in their retention or in their
-// number of partitions.
+// topic is nil if it does not exist yet. isChanged reports whether the plan creates the topic, or changes its retention
+// or its number of partitions.
 func growthOfTopic(in *Inheritance, live, planned *Topic) (partitions []growth, isChanged bool) {
 	if planned.Config == nil {
 		return nil, false
 	}
 	next := in.RetentionOf(planned)
+	// The retention predicts a log's size only if neither compaction nor the topic's owner removes records earlier.
 	followsRetention := !Compacts(in.Assumed(planned, CleanupPolicy)) && !planned.isPurgedByOwner()
 	if live == nil || len(live.Partitions) == 0 {
 		if !followsRetention {
@@ -109,9 +110,9 @@ func growthOfTopic(in *Inheritance, live, planned *Topic) (partitions []growth, 
 	return partitions, isChanged
 }
 
-// markBriefRates sets isBrief in the forecasts of a live topic's partitions. The argument period applies to the rates
-// that have no period of their own.
-func markBriefRates(partitions []growth, live *Topic, period time.Duration) {
+// markBriefRates sets isBrief in the forecasts of a live topic's partitions. If a partition has no TrafficPeriod, its
+// rates are taken to cover snapshotPeriod.
+func markBriefRates(partitions []growth, live *Topic, snapshotPeriod time.Duration) {
 	for i := range partitions {
 		g := &partitions[i]
 		followsMeasuredRate := g.trend.rate != 0 && g.basis != SizesOnly
@@ -122,7 +123,7 @@ func markBriefRates(partitions []growth, live *Topic, period time.Duration) {
 		if i < len(live.Partitions) {
 			measured = &live.Partitions[i]
 		}
-		covered := cmp.Or(measured.TrafficPeriod, period)
+		covered := cmp.Or(measured.TrafficPeriod, snapshotPeriod)
 		g.isBrief = covered > 0 && covered < briefPeriod
 	}
 }
@@ -152,11 +153,11 @@ func growthOf(p *Partition, old, next Retention) growth {
 		g = guessedGrowth(p, old.Local, next)
 	}
 	if g.trend.bytes > 0 {
-		g.trend.bytes = g.trend.after(ForecastPeriod)
+		g.trend.bytes = g.trend.after(ForecastPeriod) // Count only the growth that happens within the forecast.
 		return g
 	}
-	// The trend is down. But a low rate can come from a quiet hour. So a partition is expected to shrink only as far
-	// as its retention forces it.
+	// The trend is flat or down. But a low rate can come from a quiet hour. So a partition is expected to shrink only
+	// as far as its retention forces it.
 	forcedChange := sizeKept(size, old, next) - size
 	smallerLoss := max(g.trend.bytes, forcedChange) // Both are negative, or 0.
 	return growth{trend: ramp{bytes: smallerLoss}}
@@ -180,6 +181,7 @@ func guessedGrowth(p *Partition, old Limit, next Retention) growth {
 		return growth{}
 	}
 	room := next.peak() - size // It is negative if the log exceeds the new size limit, and +Inf without such a limit.
+	// addedSeconds is negative if the time limit gets shorter.
 	addedSeconds := next.Local.Seconds - old.Seconds
 	sizeLimitRises := next.Local.Bytes > old.Bytes && !math.IsInf(room, 1)
 	timeLimitRises := next.Local.Seconds > old.Seconds
@@ -190,7 +192,8 @@ func guessedGrowth(p *Partition, old Limit, next Retention) growth {
 		// The log fills the new room at an unknown speed.
 		return growth{trend: ramp{bytes: room}, basis: SizesOnly}
 	case timeLimitRises && rateImpliesLargerLog:
-		// The log may be small because an application purges it. That is not certain, so use the measured rate anyway.
+		// The log is smaller than its rate implies, perhaps because an application purges it. A longer retention would
+		// then add nothing. But that is not certain, so forecast the growth at the measured rate.
 		return growth{trend: ramp{bytes: min(rate*addedSeconds, room), rate: rate}, basis: UnsteadyRates}
 	case hadTimeLimit:
 		impliedRate := size / old.Seconds // The log holds the writes of the old retention time.
@@ -199,7 +202,8 @@ func guessedGrowth(p *Partition, old Limit, next Retention) growth {
 	return growth{trend: ramp{bytes: min(0, room)}} // The log shrinks to the new size limit, or stays as it is.
 }
 
-// addSurge adds the growth at the partition's current write rate, unless that rate is near its mean.
+// addSurge sets g.surge to the growth at the partition's current write rate, unless that rate is at most twice the
+// mean. With a surge, it also sets g.isCyclic anew, because the size that a time limit allows depends on the rate.
 func (g *growth) addSurge(p *Partition, r Retention) {
 	rate := float64(p.CurrentWriteRate.BytesPerSecond)
 	isOrdinary := p.hasMeanRate() && rate <= 2*float64(p.WriteRate.BytesPerSecond)
@@ -238,9 +242,10 @@ func (p *Partition) hasSteadyRate(r Retention) bool {
 	return secondsInLog > neededSeconds && !isMeasuredBriefly
 }
 
-// growthOfAdded forecasts a partition that is added to a live topic. The new partition takes over writes from the
-// existing ones. So the topic as a whole grows only if the existing partitions are at their size limit. sibling is one
-// of the existing partitions.
+// growthOfAdded forecasts a partition that is added to a live topic. sibling is one of the existing partitions.
+//
+// The new partition takes over writes from the existing ones. Under a time limit, they lose as many bytes as it gains,
+// so no growth is forecast. If they are at their size limit, they stay that large, and the new partition adds to them.
 func growthOfAdded(sibling *Partition, old, next Retention) growth {
 	rate := float64(sibling.WriteRate.BytesPerSecond)
 	hasSizeLimit := !math.IsInf(next.peak(), 1)

@@ -8,9 +8,9 @@ import (
 	"ballast/internal/lists"
 )
 
-// Inheritance finds the config values that topics get from the brokers. A snapshot has only
-// effective values, so the value that an override hides must come from the brokers' configs, or
-// from topics without that override. It is safe for concurrent use.
+// Inheritance finds the config values that topics get from the brokers. A topic with an override does not show the
+// value that it would otherwise inherit. Inheritance looks for that value in the brokers' configs, and in the topics
+// without the override. It is safe for concurrent use.
 type Inheritance struct {
 	snapshot *Snapshot
 	// inherited caches the results of find by key. A nil *ConfigValue means unknown.
@@ -56,7 +56,10 @@ func (in *Inheritance) Effective(configs map[string]ConfigValue, key string) (va
 // snapshot does not show, it assumes Kafka's default. Use Assumed for forecasts and warnings, never to decide whether a
 // change deletes records.
 func (in *Inheritance) Assumed(t *Topic, key string) string {
-	if v, shown := t.Config[key]; shown || t.Config == nil {
+	if t.Config == nil {
+		return ""
+	}
+	if v, shown := t.Config[key]; shown {
 		return v.Value
 	}
 	if v, known := in.Inherited(key); known {
@@ -157,8 +160,8 @@ func (b *Broker) TopicDefault(key string) ConfigValue {
 	return ConfigValue{}
 }
 
-// RetentionDefaults returns the broker configs that decide which records a topic without
-// overrides keeps, and which overrides it can have.
+// RetentionDefaults returns the names of the broker configs that decide which records a topic without overrides keeps.
+// They include TieredStorageConfig, which decides whether a topic can turn on tiered storage.
 func RetentionDefaults() []string {
 	keys := []string{TieredStorageConfig, UncleanElection}
 	for _, other := range retentionUnits {

@@ -95,10 +95,10 @@ func (s *Snapshot) MeasureLastDay(day, recent FirstRecords, samples *Samples) {
 			p := &t.Partitions[j]
 			tp := TopicPartition{Topic: t.Name, Partition: p.ID}
 			log := s.dayLog(t, p, day)
-			log.sample, log.growth = samples.of(tp)
+			log.sample, log.topicGrowth = samples.of(tp)
 			recentRecord, isAnswered := recent[tp]
 			log.recent = recentRecord
-			var w writes
+			var w writes // The writes stay unknown if the log needs an answer to its recent query, and has none.
 			needsRecent := log.coverage == partOfDay
 			if isAnswered || !needsRecent {
 				w = log.writes()
@@ -139,13 +139,14 @@ type dayLog struct {
 	// first is the first record of the last day, and age is the time since its timestamp.
 	first FirstRecord
 	age   time.Duration
-	// recent is the answer to the log's query in Snapshot.RecentQueries.
+	// recent is the answer to the log's query in Snapshot.RecentQueries. With partOfDay, it is the first record in the
+	// last quarter of the covered time. With noneOfDay, it is the newest record of a compacted log.
 	recent FirstRecord
 	// uploaded is the offset up to which the log is in tiered storage, or nil. See Positions.Uploaded.
 	uploaded *int64
 	sample   sample
-	// growth is how all sampled logs of the topic grew during the sample.
-	growth logGrowth
+	// topicGrowth is how all sampled logs of the topic grew during the sample.
+	topicGrowth logGrowth
 }
 
 func (s *Snapshot) dayLog(t *Topic, p *Partition, day FirstRecords) dayLog {
@@ -175,6 +176,8 @@ func (s *Snapshot) dayLog(t *Topic, p *Partition, day FirstRecords) dayLog {
 
 func (l dayLog) hasRecords() bool { return l.Earliest < l.Latest }
 
+// needsSample reports whether the log's timestamps and size are not enough to compute its rate. A log without a usable
+// answer needs no sample, because its rate stays unknown anyway.
 func (l dayLog) needsSample() bool {
 	if l.coverage == partOfDay {
 		return l.hasRemovedRecords() || l.age < minSteadyPeriod
@@ -252,7 +255,7 @@ func (l dayLog) partialWrites() writes {
 		approximate: true,
 	}
 	if l.hasRemovedRecords() {
-		w.recordSize = l.growth.recordSize(l.LogReading)
+		w.recordSize = l.topicGrowth.recordSize(l.LogReading)
 	}
 	if sampleHasWrites := l.sample.records() > 0; sampleHasWrites {
 		if l.age < minSteadyPeriod {
@@ -261,7 +264,8 @@ func (l dayLog) partialWrites() writes {
 		return w
 	}
 
-	// No sample shows that writing continues. A burst must not count as if it went on all day.
+	// No sample shows that writing continues, so the records may come from a burst. Spread them over the whole day if
+	// the writes have stopped, or cover too little time to be called steady. A purged log must cover an hour.
 	steadyPeriod := minSteadyPeriod
 	if !l.topic.Compacted() && l.isPurged() {
 		steadyPeriod = time.Hour
@@ -294,8 +298,8 @@ func (l dayLog) idleWrites() writes {
 // lookup can be wrong, so the log's newest record decides. See Snapshot.RecentQueries.
 func (l dayLog) compactedWrites() writes {
 	newest := l.recent
-	ageOfNewest := l.At.Sub(newest.At)
-	if ageOfNewest < Day { // The lookup was wrong. Count the whole log as the day's writes.
+	ageOfNewest := l.At.Sub(newest.At) // l.At is the time of the snapshot. Without a record, the age is centuries.
+	if ageOfNewest < Day {             // The lookup was wrong. Count the whole log as the day's writes.
 		return writes{records: l.Latest - l.Earliest, recordSize: l.meanRecordSize(), period: Day, approximate: true}
 	}
 	// The log is certainly idle only if nothing but a transaction marker follows the newest record.
@@ -335,10 +339,11 @@ func (l dayLog) localWrites() (writes, bool) {
 		return writes{}, false
 	}
 
-	sample := l.sampledWrites()
+	// At the sampled rate, the log would hold rate * retention records. It may hold up to maxSampleRatio times as many.
+	sampled := l.sampledWrites()
 	records := l.Latest - l.Earliest
-	maxPlausibleRecords := maxSampleRatio * retention * float64(sample.records) / sample.period.Seconds()
-	if sample.records > 0 && float64(records) > maxPlausibleRecords {
+	maxPlausibleRecords := maxSampleRatio * retention * float64(sampled.records) / sampled.period.Seconds()
+	if sampled.records > 0 && float64(records) > maxPlausibleRecords {
 		return writes{}, false
 	}
 	return writes{records: records, recordSize: l.meanRecordSize(), period: seconds(retention), approximate: true}, true
@@ -350,7 +355,7 @@ func (l dayLog) sampledWrites() writes {
 	}
 	return writes{
 		records:     l.sample.records(),
-		recordSize:  l.growth.recordSize(l.LogReading),
+		recordSize:  l.topicGrowth.recordSize(l.LogReading),
 		period:      l.sample.last.At.Sub(l.sample.first.At),
 		approximate: true,
 	}
@@ -379,9 +384,10 @@ func (p *Partition) setRates(w writes) {
 // have not missed a deleted record. With a day's records as the limit, it also counts a group that
 // reads once a night.
 func (o *Positions) groupsWithin(records float64) (n int64) {
-	for _, at := range o.Committed {
-		isReading := at > 0 && at >= o.firstReadable()
-		if isReading && float64(o.Latest-at) <= records {
+	for _, committed := range o.Committed {
+		hasReadRecords := committed > 0
+		hasMissedRecords := committed < o.firstReadable()
+		if hasReadRecords && !hasMissedRecords && float64(o.Latest-committed) <= records {
 			n++
 		}
 	}

@@ -130,6 +130,7 @@ func (p *Partition) AddReplica(r ReplicaSize, logDirCount int) {
 	if r.Broker == p.Leader {
 		p.Size = KnownSize(r.Bytes)
 	}
+	// Copied holds the progress of the replicas that a move is adding, and of those that are out of sync.
 	isAdded := slices.Contains(p.Adding, r.Broker)
 	lags := !isAdded && !slices.Contains(p.ISR, r.Broker)
 	hasBegunCopy := isAdded && r.Bytes > 0 // For an added replica, a missing entry in Copied already means 0 bytes.
@@ -159,7 +160,7 @@ func (b *Broker) LogDirOf(p *Partition) string {
 // broker has not reported the size of its out-of-sync replica.
 func (p *Partition) LeftToCopy(broker BrokerID) int64 {
 	_, reported := p.Copied[broker]
-	isProgressKnown := reported || slices.Contains(p.Adding, broker)
+	isProgressKnown := reported || slices.Contains(p.Adding, broker) // An added replica without an entry has 0 bytes.
 	if !isProgressKnown || slices.Contains(p.ISR, broker) {
 		return 0
 	}

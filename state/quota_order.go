@@ -19,8 +19,8 @@ func (s *Snapshot) BindingQuota(clients Entity, key string) (quota Entity, value
 	return Entity{}, nil
 }
 
-// matching returns the entities that match all clients of q, in the order in which Kafka tries them. An entity can
-// appear twice. A nil name stands for Kafka's default entity.
+// matching returns the entities that match all clients of q, in the order in which Kafka tries them. A nil name stands
+// for Kafka's default entity. A user or client id that q omits is also nil, so an entity can appear twice.
 func (q QuotaEntity) matching() []QuotaEntity {
 	if ip, hasIP := q[QuotaIP]; hasIP {
 		return []QuotaEntity{{QuotaIP: ip}, {QuotaIP: nil}}

@@ -12,8 +12,8 @@ func EvenSpread(replicas, racks int) (least, most int) {
 // replicaRacks has the rack of each replica. racks has all racks that could hold a replica, even if they hold none.
 // siteOf returns the site of a rack, or "" if there are no sites. The result is false if any replica has no rack.
 func IsEvenSpread(replicaRacks []string, racks map[string]bool, siteOf func(rack string) string) bool {
-	inSite := map[string]int{}
-	inRack := map[string]map[string]int{}
+	inSite := map[string]int{}            // The number of replicas by site.
+	inRack := map[string]map[string]int{} // The number of replicas by site, and then by rack.
 	add := func(rack string, replicas int) {
 		site := siteOf(rack)
 		if inRack[site] == nil {
@@ -23,7 +23,7 @@ func IsEvenSpread(replicaRacks []string, racks map[string]bool, siteOf func(rack
 		inRack[site][rack] += replicas
 	}
 	for rack := range racks {
-		add(rack, 0)
+		add(rack, 0) // A rack without a replica must also count when isEven divides the replicas.
 	}
 	for _, rack := range replicaRacks {
 		if rack == "" {

@@ -54,11 +54,13 @@ func (s *Snapshot) NewSamples(queries []OffsetQuery) *Samples {
 func (s *Samples) Add(readings map[TopicPartition]LogReading) (isWritten bool) {
 	for tp, log := range s.logs {
 		if now, isRead := readings[tp]; isRead {
-			growth := s.topics[tp.Topic]
-			growth.add(log.last, now)
+			// Add what the log gained since its last reading to the sum of its topic.
+			topicGrowth := s.topics[tp.Topic]
+			topicGrowth.add(log.last, now)
+			s.topics[tp.Topic] = topicGrowth
+
 			log.last = now
 			s.logs[tp] = log
-			s.topics[tp.Topic] = growth
 		}
 		isWritten = isWritten || log.records() > 0
 	}

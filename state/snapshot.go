@@ -82,11 +82,11 @@ type Snapshot struct {
 	// for is missing.
 	Values map[string]*ValueSet
 
-	// LastApplied lists the commits that are in effect. Its first entry is the commit that a merge has applied most
-	// recently. It is nil if that commit is unknown.
+	// LastApplied lists the Git commits of the configuration that are in effect. Its first entry is the commit that
+	// was applied most recently after a merge. It is nil if that commit is unknown.
 	//
-	// If a part of the configuration has errors in that commit, the part's last valid version stays in effect. The
-	// commits with such versions follow, the latest first.
+	// That commit can have errors in one part, such as a team's folder. The part then stays as it was in the last commit
+	// in which it was valid. Those older commits follow in the list, the latest first.
 	LastApplied []AppliedCommit
 
 	// NotOffered has the features of Kafka that this cluster lacks.

@@ -125,15 +125,15 @@ func (t *Topic) WholeSize(p *Partition) Size {
 		return p.Size
 	}
 	recordSize := LogReading{Offsets: p.Offsets.Offsets, Size: p.Size}.meanRecordSize()
-	records := t.Lag(p, 0) // All records come after offset 0.
+	records := t.Lag(p, 0) // The lag of a consumer at offset 0 is the number of all records, local and remote.
 	return Size{Bytes: wholeBytes(float64(records) * recordSize), Known: recordSize > 0}
 }
 
 // RegrownSizes estimates the local size that each partition of a tiered topic will grow back to. A new replica that has
 // skipped the tiered records starts small, and grows until it holds the whole local retention.
 //
-// The largest partition serves as the model. For example, a partition that has received half as many records is
-// expected to reach half of that size. The result is nil if sizes or offsets are unknown.
+// The estimate scales the size of the largest partition by the latest offsets. If the largest has 10 GB at offset 1000,
+// a partition at offset 500 is expected to reach 5 GB. The result is nil if sizes or offsets are unknown.
 func (t *Topic) RegrownSizes() (bytes []int64) {
 	isUnread := func(p Partition) bool { return p.Offsets == nil || !p.Size.Known }
 	if len(t.Partitions) == 0 || slices.ContainsFunc(t.Partitions, isUnread) {

@@ -12,7 +12,7 @@ import (
 // far the offsets and sizes of logs advance between two readings. last_day.go computes it from
 // timestamps instead.
 
-// maxRate is far above the bytes per second of any partition, so that sums cannot overflow.
+// maxRate caps a rate, so that sums of rates cannot overflow. No real partition comes near this many bytes per second.
 const maxRate = 1 << 38
 
 // maxTrafficPeriod is far above the period of any rate.
@@ -202,11 +202,11 @@ func (s *Snapshot) MeasureTraffic(earlier *Snapshot, samples *Samples) {
 		size := recordSize(before, after)
 		isCompacted := topic.Compacted()
 		if isCompacted {
-			_, growth := samples.of(tp)
-			if growth.records == 0 { // The sample saw no writes, so use the growth between the two snapshots.
-				growth.add(before, after)
+			_, topicGrowth := samples.of(tp)
+			if topicGrowth.records == 0 { // The samples saw no writes, so use this log's growth between the snapshots.
+				topicGrowth.add(before, after)
 			}
-			size = growth.recordSize(after)
+			size = topicGrowth.recordSize(after)
 		}
 		p.WriteRate = rateOf(after.Latest-before.Latest, size, period)
 		if p.isOnAny(lowOnSpace) {
@@ -218,7 +218,8 @@ func (s *Snapshot) MeasureTraffic(earlier *Snapshot, samples *Samples) {
 		}
 		p.TrafficPeriod = s.TrafficPeriod
 		hasTraffic := p.WriteRate.BytesPerSecond+p.ReadRate.BytesPerSecond > 0
-		p.markApproximate(isCompacted && hasTraffic) // A rate of 0 does not depend on the estimated record size.
+		// The record size of a compacted topic is an estimate. Rates of 0 are still exact, since they do not use it.
+		p.markApproximate(isCompacted && hasTraffic)
 	}
 }
 
@@ -228,8 +229,8 @@ func (s *Snapshot) MeasureTraffic(earlier *Snapshot, samples *Samples) {
 func (s *Snapshot) MeasureGrowth(earlier *Snapshot, period time.Duration) {
 	for tp, p := range s.Partitions {
 		if was := earlier.Partition(tp); was != nil && was.Size.Known && p.Size.Known {
-			const recordSize = 1 // rateOf takes records, so each byte counts as one.
-			p.WriteRate = rateOf(p.Size.Bytes-was.Size.Bytes, recordSize, period)
+			const bytesPerRecord = 1 // rateOf takes records, so each byte counts as one record.
+			p.WriteRate = rateOf(p.Size.Bytes-was.Size.Bytes, bytesPerRecord, period)
 			p.TrafficPeriod = wholeSeconds(period)
 			p.markApproximate(true)
 		}
@@ -295,7 +296,8 @@ func recordsRead(before, after *Positions, elapsed time.Duration) int64 {
 		switch {
 		case to <= from: // The group is idle, or was rewound.
 		case keepsUp:
-			records += written // This is exact, no matter when the group committed.
+			// The group reads all that is written. Using to - from would depend on when it happened to commit.
+			records += written
 		default:
 			records += to - from
 		}

@@ -17,7 +17,7 @@ import (
 // NoAnswerError says that a broker has neither answered nor refused a request. It says nothing
 // about what the cluster has or offers.
 type NoAnswerError struct {
-	// Broker can be Bootstrap.
+	// Broker is the broker's id, or Bootstrap if the id is unknown.
 	Broker BrokerID
 	// Address is the HOST:PORT that the broker advertises.
 	Address string
@@ -286,7 +286,8 @@ func (s *Snapshot) UnexpectedUnread() []Unread {
 // addresses. The snapshot then has only what a bootstrap address has returned.
 func (s *Snapshot) NoBrokerAnswers() bool {
 	answers := func(id BrokerID) bool {
-		u, _ := s.FindUnread(PartLogDirs, fmt.Sprint(id)) // Only the broker itself can report its log dirs.
+		// Only the broker itself can report its log dirs, so that read shows whether its address works.
+		u, _ := s.FindUnread(PartLogDirs, fmt.Sprint(id))
 		return !u.Cause.IsConnectionFailure()
 	}
 	return len(s.LiveBrokers()) > 0 && !slices.ContainsFunc(s.LiveBrokers(), answers)

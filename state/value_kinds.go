@@ -101,10 +101,10 @@ func (q QuotaEntity) principal() string {
 	return ""
 }
 
-// selectors returns the HCL attributes that select the entity. It returns nil if the entity is a
-// single user, because the block's label is then enough.
+// selectors returns the HCL attributes that select the entity. It returns nil if the entity is only
+// a named user, such as "User:app", because the block's label is then enough.
 func (q QuotaEntity) selectors() map[string]string {
-	if isSingleUser := q.principal() == q.String(); isSingleUser {
+	if isOnlyNamedUser := q.principal() == q.String(); isOnlyNamedUser {
 		return nil
 	}
 	selectors := map[string]string{}
@@ -145,9 +145,9 @@ var ThreadCounts = []string{
 	"num.recovery.threads.per.data.dir", "num.replica.fetchers",
 }
 
-// dynamicConfigs lists the remaining keys of BrokerDefaults by type. These are the cluster-wide
-// dynamic configs that are neither ThreadCounts nor inherited by topics (Kafka's class
-// DynamicBrokerConfig, up to 4.4). Configs that load Java classes are left out.
+// dynamicConfigs lists, by type, the keys of BrokerDefaults that are neither ThreadCounts nor
+// inherited by topics. The list follows Kafka's class DynamicBrokerConfig, up to Kafka 4.4.
+// Configs that load Java classes are left out.
 var dynamicConfigs = map[ConfigType][]string{
 	TypeInt: {
 		"group.consumer.assignment.interval.ms", "group.share.assignment.interval.ms", "group.streams.assignment.interval.ms",

@@ -7,8 +7,8 @@ import (
 	"strings"
 )
 
-// Plain values are the settings of a cluster that are only a key with a value, such as quotas. All
-// kinds take the same path through plans, merges, drift and import. value_kinds.go declares them.
+// Plain values are the settings of a cluster that are only a key with a value, such as quotas. The
+// same code plans, merges, imports and checks for drift in all kinds. value_kinds.go declares the kinds.
 
 // ValueKind describes one kind of plain value. Its values belong to entities, such as the quota of one user.
 type ValueKind struct {

@@ -21,7 +21,8 @@ type Similar struct {
 	Diagnostic
 	// Others are the other topics, sorted. It is empty if the diagnostic is not grouped.
 	Others []string
-	// Plural is "" if the whole text is true for the other topics. Otherwise, it says what the topics have in common.
+	// Plural is "" if the other topics have the same text, apart from their names. Otherwise, it says what the topics
+	// have in common, such as "will span fewer racks".
 	Plural string
 }
 
@@ -98,8 +99,9 @@ func (k groupKey) minTopics() int {
 	return minTopicsInGroup
 }
 
-// groupKeys returns a function that gives the key of each of the diagnostics. That is its looseKey if another
-// diagnostic shares that key, and otherwise its exactKey. Errors keep their exactKey if they are few enough to show.
+// groupKeys returns a function that chooses the key by which a diagnostic is grouped. It chooses the looseKey if
+// several diagnostics share that key, and otherwise the exactKey. For errors, the looseKey also needs more than
+// maxDifferentErrors different wordings.
 func groupKeys(all []Diagnostic) func(Diagnostic) groupKey {
 	joinsLoosely := map[groupKey]bool{}
 	for _, alike := range lists.GroupBy(all, looseKey) {

@@ -13,7 +13,7 @@ import (
 // "start broker 3", is plain text. Only a view turns a remedy into text. Before that, workflow.Invocation.Complete
 // adapts the remedy to the situation, for example by adding flags to its command.
 //
-// Each Remedy in the code that changes something needs a case in cmd/ballast/remedy_cases_test.go, or the tests fail.
+// If following a Remedy changes something, it needs a case in cmd/ballast/remedy_cases_test.go, or the tests fail.
 // The case provokes the problem, follows the printed remedy, and checks that the problem is gone.
 type Remedy struct {
 	// Purpose begins the sentence, such as "If it never comes back". It must be a string literal, by which the tests
@@ -29,8 +29,8 @@ type Remedy struct {
 	Input string `json:"input,omitempty"`
 	// Continues is true if Command continues the journal's unfinished plan. A command with -resume need not set it.
 	Continues bool `json:"-"`
-	// Repairs is true if Command rebuilds lost replicas and has a -target. Only such a remedy is too urgent to wait
-	// for a pause, the lock or the journal.
+	// Repairs is true if Command rebuilds lost replicas and has a -target. That is urgent, so the remedy is
+	// adapted to get past a pause, a held lock or a journal that is down. Other remedies tell the user to wait.
 	Repairs bool `json:"repairs,omitempty"`
 
 	// workflow.Invocation.Complete sets the remaining fields.
@@ -45,6 +45,7 @@ type Remedy struct {
 // number of columns, unless that is 0. Text to copy always ends its line, and is never wrapped.
 func (r Remedy) Lines(width int) (lines []string) {
 	width = cmp.Or(width, math.MaxInt32)
+	// add writes a sentence. One line of text to copy goes right after it, and several lines go below it.
 	add := func(sentence, toCopy string) {
 		lines = append(lines, phrase.Wrap(phrase.OneLine(sentence), width)...)
 		toCopy = phrase.Safe(toCopy)

@@ -88,6 +88,7 @@ func (n *nesting) add(token hclsyntax.Token) {
 	if t == hclsyntax.TokenComment && bytes.HasSuffix(token.Bytes, []byte("\n")) {
 		t = hclsyntax.TokenNewline // A # or // comment includes its line break.
 	}
+	// A line break ends an item of an object, but not a part of { for k, v in … }.
 	beginsForExpression := n.previous == hclsyntax.TokenOBrace && string(token.Bytes) == "for"
 	if beginsForExpression {
 		n.innermost.ignoresNewlines = true
@@ -97,7 +98,8 @@ func (n *nesting) add(token hclsyntax.Token) {
 	}
 	switch t {
 	case hclsyntax.TokenOBrack, hclsyntax.TokenOParen, hclsyntax.TokenTemplateControl:
-		n.innermost.operators++ // An index or a call also nests the expression before it.
+		// Such a bracket also counts as an operator, because a chain such as a[0][1][2] gets deeper with each index.
+		n.innermost.operators++
 		n.depth++
 		n.push(bracket{ignoresNewlines: true})
 	case hclsyntax.TokenTemplateInterp:
@@ -112,7 +114,8 @@ func (n *nesting) add(token hclsyntax.Token) {
 			n.outer = n.outer[:last]
 		}
 	case hclsyntax.TokenComma, hclsyntax.TokenNewline:
-		if t == hclsyntax.TokenComma || !n.innermost.ignoresNewlines {
+		endsExpression := t == hclsyntax.TokenComma || !n.innermost.ignoresNewlines
+		if endsExpression {
 			n.depth -= n.innermost.operators
 			n.innermost.operators = 0
 		}

@@ -10,6 +10,7 @@ import (
 	"github.com/zclconf/go-cty/cty"
 
 	"ballast/config/schema"
+	"ballast/internal/lists"
 	"ballast/internal/phrase"
 )
 
@@ -39,6 +40,7 @@ func UsedNames(blocks []*hclsyntax.Block, kinds []string) NameSet {
 	addReferences := func(node hclsyntax.Node) hcl.Diagnostics {
 		if a, ok := node.(*hclsyntax.Attribute); ok {
 			for _, t := range a.Expr.Variables() {
+				// A reference to the whole object, as in keys(var), has no name. It gives the key "var.".
 				used[t.RootName()+"."+ReferencedName(t)] = true
 			}
 		}
@@ -105,7 +107,8 @@ func (f *File) RecoverBlocks(kinds []string) {
 // of the file. It ignores matches inside /* */ comments.
 func (f *File) blockBoundaries() (offsets []int) {
 	tokens, _ := hclsyntax.LexConfig(f.Src, f.Name, hcl.InitialPos) // The file is known to have errors.
-	comments := slices.DeleteFunc(tokens, func(t hclsyntax.Token) bool { return !bytes.HasPrefix(t.Bytes, []byte("/*")) })
+	isComment := func(t hclsyntax.Token) bool { return bytes.HasPrefix(t.Bytes, []byte("/*")) }
+	comments := lists.Filter(tokens, isComment)
 	for _, m := range blockBoundary.FindAllIndex(f.Src, -1) {
 		start, end := m[0], m[1]
 		if slices.ContainsFunc(comments, func(t hclsyntax.Token) bool { return t.Range.ContainsOffset(start) }) {

@@ -8,7 +8,8 @@ import (
 )
 
 // This file finds out which line of a topic or defaults block gives a value. It evaluates nothing, so it is
-// safe for untrusted files. It needs a syntax tree straight from Parse.
+// safe for untrusted files. It needs a syntax tree straight from Parse, because budget.Meter later wraps the
+// expressions in other types.
 
 // StatedValues returns the expressions that a block states outside of its "on" blocks. The keys are paths such as
 // "partitions", "config.retention.ms" and "replicas.racks". Configs whose keys are not literals have the path "config".

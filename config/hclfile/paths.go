@@ -117,6 +117,7 @@ func resolve(dir Dir, folder, name string) (file string, size int64, err error) 
 		return "", 0, outsideError(folder, name)
 	}
 	for range maxLinks {
+		// The entry describes the first link in the path. Only if there is no link does it describe the file itself.
 		head, entry, err := firstLink(dir, file)
 		switch {
 		case err != nil:

@@ -48,7 +48,7 @@ func printDiagnostic(out io.Writer, d diag.Diagnostic, f *File, o PrintOptions) 
 	switch {
 	case d.File != "" && d.Line > 0:
 		inBlock := f.describeBlockAt(d.Line)
-		// The block's label is not the topic's name if the block has for_each or is a defaults block.
+		// Name the topic too, unless the block's label already does. A defaults or for_each block covers many topics.
 		quotedTopic := phrase.QuoteShort(d.Topic, maxShownLabel)
 		if d.Topic != "" && !strings.Contains(inBlock, quotedTopic) {
 			inBlock += ", for topic " + quotedTopic

@@ -53,7 +53,7 @@ func (f *File) looksPrintable(line int) bool {
 	return false
 }
 
-// isNameInPublicBlock reports whether a block without secrets can contain a name.
+// isNameInPublicBlock reports whether some public block can have an attribute or an inner block with this name.
 func isNameInPublicBlock(name string) bool {
 	for path := range schema.ByPath {
 		top, _, _ := strings.Cut(path, ".")

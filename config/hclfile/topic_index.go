@@ -19,7 +19,7 @@ var blockStart = regexp.MustCompile(`\n[a-z_]+ ["{]`)
 
 // Filter returns the text of a file without the topic blocks for which keep returns false. It
 // keeps every block that has a "name" attribute, because only evaluation shows which topic such a
-// block declares.
+// block declares. If a piece of the file does not parse on its own, Filter returns the whole text.
 func (x *TopicIndex) Filter(src []byte, keep func(topic string) bool) (filtered []byte) {
 	for rest := src; len(rest) > 0; {
 		part := rest

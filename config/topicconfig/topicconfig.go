@@ -58,8 +58,8 @@ func checkValid(key state.TopicConfig, value string) error {
 		}
 	}
 	hasRange := valid.Min != valid.Max
-	isValidOutsideRange := value == valid.Also
-	if !hasRange || isValidOutsideRange {
+	isAllowedException := value == valid.Also // Such as -1 for compression.gzip.level, whose range is 1 to 9.
+	if !hasRange || isAllowedException {
 		return nil
 	}
 	n, err := strconv.ParseFloat(value, 64)
@@ -128,8 +128,8 @@ func Canonical(t state.ConfigType, value string) (string, error) {
 	case state.TypeDouble:
 		withoutSuffix := strings.TrimRight(text, "fFdD") // Java accepts 0.5f and 0.5d.
 		f, err := strconv.ParseFloat(withoutSuffix, 64)
-		parsed := err == nil || math.IsInf(f, 0) // Java rounds a huge number to infinity
-		if !parsed || !javaDouble.MatchString(text) {
+		isNumber := err == nil || math.IsInf(f, 0) // Go fails on 1e999, but Java accepts it as infinity.
+		if !isNumber || !javaDouble.MatchString(text) {
 			return "", errors.New("use a number")
 		}
 		return strconv.FormatFloat(f, 'g', -1, 64), nil

@@ -20,7 +20,7 @@ var sizePattern = regexp.MustCompile(`^[0-9]{1,20}(\.[0-9]{1,200})? ?([kKMGTP]i?
 // without a unit counts bytes. It fails if the text is not a size, or does not fit into 64 bits.
 func ParseBytes(s string) (int64, error) {
 	if sizePattern.MatchString(s) {
-		// humanize.ParseBytes would round through a float64.
+		// ParseBigBytes is exact, while humanize.ParseBytes would round through a float64.
 		if n, err := humanize.ParseBigBytes(s); err == nil && n.IsInt64() {
 			return n.Int64(), nil
 		}

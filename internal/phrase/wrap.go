@@ -10,8 +10,8 @@ import (
 // commandStart matches the first words of the commands that messages suggest.
 const commandStart = `(ballast (apply|import|init|plan|show|snapshot|status)|kafka-\S+|git|mkdir)`
 
-// unbreakable matches the text that users copy. A single expression for all cases would take quadratic time on a long
-// word with many backticks.
+// unbreakable matches the text that Wrap keeps on one line, so that users can copy it. The patterns are separate,
+// because a combined one would take quadratic time on a long word with many backticks.
 var unbreakable = []*regexp.Regexp{
 	// HCL from a colon to the end of the line, such as `Set: partitions = 6` or `Add: broker "1" { drain = true }`.
 	// A final period marks a sentence, which does not match.
@@ -23,7 +23,8 @@ var unbreakable = []*regexp.Regexp{
 	regexp.MustCompile("`[^`\n]*`"),
 }
 
-// Wrap breaks escaped text at spaces into lines of at most width columns. Quoted code stays on one line.
+// Wrap breaks text at spaces into lines of at most width columns. Commands, HCL and text in backticks stay on one
+// line. The text must already be escaped, as by Safe.
 func Wrap(text string, width int) []string {
 	// Escaped text has no control characters, so NUL can stand in for the spaces that must not break.
 	const keptSpace = "\x00"

@@ -40,7 +40,7 @@ func (c *Client) AddAccess(ctx context.Context, s *state.Snapshot) error {
 		s.Unread = append(s.Unread, unread)
 	default:
 		s.Access = &state.Access{Authorizer: true, Reader: c.Principals(ctx), ACLs: acls}
-		// The warning about the first ACL on a group needs to know which groups exist.
+		// A plan can warn before it adds the first ACL on a group. For that, it must know which groups exist.
 		groups, unread, _ := c.ListGroups(ctx)
 		s.AddUnread(unread...)
 		for _, g := range groups {
@@ -93,6 +93,7 @@ func withNames(acls, named []state.ACL) []state.ACL {
 	for i := range named {
 		named[i].Principal = strings.Replace(named[i].Principal, "UserV2:", "User:", 1)
 	}
+	// An ACL for the literal principal "UserV2:*" has just become "User:*". Drop it, or it would seem to cover all users.
 	named = slices.DeleteFunc(state.SortedACLs(named), func(acl state.ACL) bool { return acl.Principal == state.AnyUser })
 	newNames := state.ACLsWithout(named, acls)
 	numbered := lists.Filter(state.ACLsWithout(acls, named), isNumbered)

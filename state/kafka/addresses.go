@@ -38,7 +38,7 @@ func (e *AddressError) Error() string {
 // advertised addresses do not work.
 func (c *Client) checkAddresses(ctx context.Context, s *state.Snapshot) error {
 	live := lists.Filter(s.Brokers, func(b state.Broker) bool { return b.Alive })
-	failures := make([]state.Unread, len(live))
+	failures := make([]state.Unread, len(live)) // A broker without a failure keeps the zero value.
 	inParallel(len(live), func(i int) {
 		name := fmt.Sprint(live[i].ID)
 		// Each broker is asked for its own log dirs. The outcome shows whether the broker's address works.
@@ -60,7 +60,7 @@ func (c *Client) checkAddresses(ctx context.Context, s *state.Snapshot) error {
 // checkIdentity returns an error if another broker answers at the address of b. Most answers do not
 // say who sent them, but a broker describes only its own configs. So if the address refused to
 // describe b's configs, checkIdentity asks the same address for the configs of the other brokers.
-// Before Kafka 4.4, a misrouted address is found only in this way, which needs DescribeConfigs on the cluster.
+// This needs DescribeConfigs on the cluster. Before Kafka 4.4, there is no other way to tell which broker answers.
 func (c *Client) checkIdentity(ctx context.Context, s *state.Snapshot, live []state.Broker, b *state.Broker) error {
 	unread, isUnread := s.FindUnread(state.PartBrokerConfig, fmt.Sprint(b.ID))
 	if !isUnread {
@@ -79,7 +79,8 @@ func (c *Client) checkIdentity(ctx context.Context, s *state.Snapshot, live []st
 	if unread.Cause == state.CauseRejected && len(others) > 0 {
 		// A failed request proves nothing about the address, so its error is ignored.
 		results, _ := describeConfigs(ctx, c.readFrom(b.ID), brokerResources(others), brokerConfigs)
-		if i := slices.IndexFunc(results, func(r configResult) bool { return r.err == nil }); i >= 0 {
+		isDescribed := func(r configResult) bool { return r.err == nil }
+		if i := slices.IndexFunc(results, isDescribed); i >= 0 {
 			return misrouted("this address leads to broker %d", others[i].ID)
 		}
 	}

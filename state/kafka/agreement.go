@@ -27,7 +27,7 @@ const (
 // shows it. Each attempt picks the brokers at random, to get past a stale one. If the answers still
 // differ after agreementTimeout, the result lists the metadata as unread.
 func (c *Client) agreedTopics(ctx context.Context, moves []state.OngoingReassignment) (*state.Snapshot, error) {
-	differedAt := map[string]bool{}
+	placesThatDiffered := map[string]bool{}
 	began := time.Now()
 	for backoff := 50 * time.Millisecond; ; backoff = min(2*backoff, time.Second) {
 		s, from, other, err := c.topicsFromTwo(ctx)
@@ -41,8 +41,8 @@ func (c *Client) agreedTopics(ctx context.Context, moves []state.OngoingReassign
 		// If leaders change all the time, no two answers are ever equal. A stale broker would
 		// differ in the same place each time, so accept the answer once the brokers have differed
 		// in three different places.
-		differedAt[place] = true
-		if len(differedAt) >= 3 {
+		placesThatDiffered[place] = true
+		if len(placesThatDiffered) >= 3 {
 			return s, nil
 		}
 		if took := time.Since(began); took > agreementTimeout {
@@ -104,7 +104,7 @@ func (c *Client) topicsFromTwo(
 			pending--
 			switch {
 			case first == nil && state.CauseOf(a.err) == state.CauseTimeout:
-				// The other broker has had the same time, so waiting for it would not help.
+				// No broker has answered within a read's timeout. Give up instead of waiting that long again.
 				return nil, 0, nil, a.err
 			case a.err != nil:
 				askNext()
@@ -116,14 +116,15 @@ func (c *Client) topicsFromTwo(
 				return first, from, a.snapshot, nil
 			}
 		case <-tooSlow:
-			hasAskedThird := pending > 1 // One broker has answered, and two more requests are open.
+			// One broker has answered. If two more requests are open, an earlier tick has asked a third broker.
+			hasAskedThird := pending > 1
 			if hasAskedThird || len(unasked) == 0 {
-				return first, from, nil, nil
+				return first, from, nil, nil // Do without a second answer.
 			}
 			askNext()
 		}
 	}
-	if first == nil { // The bootstrap address may still answer.
+	if first == nil { // All brokers have failed, but the bootstrap address may still answer.
 		first, err = c.topicsFrom(ctx, anyBroker, nil)
 	}
 	return first, from, nil, err
@@ -141,6 +142,7 @@ func (c *Client) MetadataFromTwo(ctx context.Context, brokers []state.BrokerID, 
 	ctx, cancel := context.WithTimeout(ctx, 3*c.opts.Timeout)
 	defer cancel()
 	answers := make([]*state.Snapshot, min(2, len(brokers)))
+	// Each goroutine takes brokers from the shared channel until one answers, so no broker is asked twice.
 	inParallel(len(answers), func(i int) {
 		timeout := slowBrokerTimeout
 		for id := range unasked {

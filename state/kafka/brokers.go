@@ -46,7 +46,7 @@ func (d *directory) update(m *kmsg.MetadataResponse) {
 		b := d.byID[id]
 		hasNewAddress := b != nil && b.Address != addressOf(listed)
 		isBack := b != nil && !slices.Contains(d.live, b)
-		// A failure from the time when the broker was down would make new requests fail at once.
+		// b remembers a failure from the time when the broker was down. Replace b, or new requests would fail at once.
 		hasOldFailure := isBack && b.Health() == connection.Failing
 		if hasNewAddress || hasOldFailure {
 			b.Close()

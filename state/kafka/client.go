@@ -118,7 +118,7 @@ func findCluster(
 	answers := make(chan answer, len(candidates))
 	for i, address := range o.Bootstrap {
 		candidates[i] = dialer.NewBroker(state.Bootstrap, address, "")
-		defer func() {
+		defer func() { // When findCluster returns, close all candidates but the one that it returns.
 			if candidates[i] != found {
 				candidates[i].Close()
 			}
@@ -128,6 +128,7 @@ func findCluster(
 			answers <- answer{index: i, metadata: m, err: err}
 		}()
 	}
+	// Denied stays true only if every address refuses the credentials.
 	failed := &UnreachableError{Denied: true, Reasons: make([]string, len(candidates))}
 	var other *OtherClusterError
 	for range candidates {

@@ -35,6 +35,7 @@ func (c *Client) Configs(
 		if broker == anyBroker { // If one particular broker fails, only its own resource gets the error.
 			requestErrs[batch] = err
 		}
+		// A failed request has no results, so all of its resources keep the request's error.
 		for _, i := range indexes {
 			errs[i] = err
 		}

@@ -93,7 +93,7 @@ func (c *Client) awaitController(ctx context.Context, read func(context.Context)
 	lacksController := isAny(err, failoverErrors) || state.CauseOf(err) == state.CauseTimeout
 	callerGaveUp := ctx.Err() != nil
 	if lacksController && !callerGaveUp {
-		// The limit may have cut the last attempt short, so the attempt before it says more.
+		// The last attempt may only have run into the limit. Prefer the error before it, which can name a dead controller.
 		return noController(cmp.Or(previousErr, err))
 	}
 	return err
@@ -134,8 +134,8 @@ func (c *Client) awaitControllerOrFailFast(ctx context.Context, read func(contex
 // usesZooKeeper reports whether the cluster runs with ZooKeeper. Only then do brokers offer LeaderAndIsr.
 func (c *Client) usesZooKeeper() bool { return c.supports(kmsg.LeaderAndISR.Int16()) }
 
-// checkZooKeeper returns state.ErrNoController if the cluster runs with ZooKeeper, and its controller gets no answer
-// from there. Otherwise it returns nil. It needs DescribeConfigs on one of the first few of the given topics.
+// checkZooKeeper returns state.ErrNoController if the cluster runs with ZooKeeper, and ZooKeeper does not answer the
+// controller. Otherwise it returns nil. It needs DescribeConfigs on one of the first few of the given topics.
 //
 // Each request that waits for ZooKeeper blocks one of the broker's few I/O threads, even after the client has given up.
 // So a probe that hangs is never repeated. Later calls wait for the probe that is still running.
@@ -149,7 +149,8 @@ func (c *Client) checkZooKeeper(ctx context.Context, topics []state.Topic) error
 	})
 	probe := func() (any, error) { return nil, c.probeZooKeeper(context.WithoutCancel(ctx), resources) }
 	return c.awaitControllerOrFailFast(ctx, func(ctx context.Context) error {
-		ctx, cancel := context.WithTimeout(ctx, cmp.Or(time.Duration(c.controllerLimit.Load()), c.readTimeout()))
+		limit := time.Duration(c.controllerLimit.Load())
+		ctx, cancel := context.WithTimeout(ctx, cmp.Or(limit, c.readTimeout()))
 		defer cancel()
 		select {
 		case result := <-c.zooKeeperProbe.DoChan("", probe): // This joins the running probe, if there is one.

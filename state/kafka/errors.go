@@ -34,7 +34,7 @@ func kafkaError(code int16, message *string) error {
 	}
 	e := &state.Error{Code: code, Name: fmt.Sprintf("ERROR_%d", code), Message: orEmpty(message)}
 	var known *kerr.Error
-	// For a code that kerr does not know, it returns UNKNOWN_SERVER_ERROR, which has another code.
+	// kerr returns UNKNOWN_SERVER_ERROR for a code that it does not know. Comparing the codes avoids that wrong name.
 	if errors.As(kerr.ErrorForCode(code), &known) && known.Code == code {
 		e.Name = known.Message // In kerr, Message is the name, such as "NOT_CONTROLLER".
 	}

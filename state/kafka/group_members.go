@@ -69,12 +69,13 @@ func (c *Client) describeInBatches(ctx context.Context, listed []state.GroupList
 	for _, ofType := range lists.GroupBy(listed, func(g state.GroupListing) state.GroupType { return g.Type }) {
 		batches := c.groupBatches(lists.Map(ofType, func(g state.GroupListing) string { return g.Name }))
 		inParallel(len(batches), func(i int) {
-			// All groups of a batch have the same coordinator.
-			_ = c.readFromCoordinator(ctx, batches[i][0], func(from requester) error {
-				batch := describeBatch(ctx, from, ofType[0].Type, batches[i])
+			names := batches[i]
+			// All groups of a batch have the same coordinator, so any of their names leads to it.
+			_ = c.readFromCoordinator(ctx, names[0], func(from requester) error {
+				described := describeBatch(ctx, from, ofType[0].Type, names)
 				mu.Lock()
 				defer mu.Unlock()
-				groups = append(groups, batch...)
+				groups = append(groups, described...)
 				return nil
 			})
 		})

@@ -19,7 +19,7 @@ import (
 func (c *Client) committedOffsets(
 	ctx context.Context, s *state.Snapshot,
 ) (map[state.TopicPartition]map[string]int64, []state.Unread) {
-	// Without Describe on the cluster, Kafka lists only some of the groups, and does not say so.
+	// Without Describe on the cluster, Kafka lists only some of the groups, and does not say so. So check the right.
 	missing, err := c.MissingRights(ctx, []state.Right{{Operation: state.OpDescribe}})
 	if len(missing) > 0 {
 		err = kafkaError(kerr.ClusterAuthorizationFailed.Code, nil)
@@ -38,6 +38,7 @@ func (c *Client) committedOffsets(
 	defer stop()
 	committed := map[state.TopicPartition]map[string]int64{}
 	var mu sync.Mutex
+	// add stores one group's offsets in committed. It records the first group that fails in unread.
 	add := func(group string, offsets groupOffsets) {
 		mu.Lock()
 		defer mu.Unlock()
@@ -176,7 +177,8 @@ func decodeGroupOffsets(g *kmsg.OffsetFetchResponseGroup) groupOffsets {
 	return out
 }
 
-// isOffsetUnknown reports whether a partition's error code can hide an offset. A deleted topic has no offsets.
+// isOffsetUnknown reports whether a partition's error code means that its offset could not be read.
+// That holds for any error except "unknown topic", because a deleted topic has no offsets.
 func isOffsetUnknown(code int16) bool {
 	isDeleted := code == kerr.UnknownTopicOrPartition.Code || code == kerr.UnknownTopicID.Code
 	return code != 0 && !isDeleted

@@ -45,7 +45,7 @@ func addPlaceholderReplicas(s *state.Snapshot) {
 	}
 	for _, p := range s.Partitions {
 		if len(p.Replicas) > 0 {
-			return
+			return // This cluster does list replicas.
 		}
 	}
 	for _, p := range s.Partitions {
@@ -101,7 +101,8 @@ func (c *Client) ReassignmentDenial(ctx context.Context) (denial, err error) {
 	switch {
 	case err != nil && !state.CauseOf(err).IsDenial():
 		return nil, err
-	case allowed != nil && allowed.has(state.OpAlter): // With this right, Apache Kafka accepts the request.
+	case allowed != nil && allowed.has(state.OpAlter):
+		// Apache Kafka needs only this right. The client has it, so this cluster denies reassignments regardless.
 		return failure, nil
 	}
 	return nil, nil // The right may really be missing.
@@ -129,7 +130,8 @@ func (c *Client) AddFixedOverrides(ctx context.Context, s *state.Snapshot) bool 
 			continue
 		}
 		resource := state.ConfigResource{Type: state.TopicResource, Name: topics[0].Name}
-		reset := state.AlterConfigs{Resource: resource, Changes: []state.ConfigChange{{Name: key}}}
+		removal := state.ConfigChange{Name: key} // A change without a value deletes the override.
+		reset := state.AlterConfigs{Resource: resource, Changes: []state.ConfigChange{removal}}
 		refusals, err := c.Refusals(ctx, Trial{Configs: []state.AlterConfigs{reset}})
 		if err != nil {
 			s.AddUnread(state.NewUnread(state.PartValidation, "", err))

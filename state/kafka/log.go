@@ -52,8 +52,8 @@ type Log struct {
 	lock *groupLock
 	// queued is the group member that waits for the lock on behalf of Preempt, or nil.
 	queued *groupLock
-	// member is the member id that this Log had when the lock was last confirmed.
-	member string
+	// memberID is the id that this Log had in the group when the lock was last confirmed.
+	memberID string
 	// generation is the generation that the group had at that time.
 	generation int64
 	// expectedEpoch is the highest epoch number that this Log expects in the topic. Lock sets it to the highest number
@@ -161,12 +161,12 @@ func (l *Log) lockWith(ctx context.Context, c claim) error {
 	if err != nil {
 		return err
 	}
-	lock, member, err := l.takeLock(ctx, c, seen)
+	lock, memberID, err := l.takeLock(ctx, c, seen)
 	if err != nil {
 		return err
 	}
 	l.lock = lock
-	l.member = member
+	l.memberID = memberID
 	l.expectedEpoch = l.contents.highestEpoch
 	l.epochIsOpen = false
 	l.last = recordID{} // The previous holder may have written more since Records was called.
@@ -190,8 +190,8 @@ func (l *Log) prepareLockAcrossFailover(ctx context.Context, c claim) (holderRea
 }
 
 // shouldAwaitFailover reports whether to try for the lock again, because the topic's leader or the group's coordinator
-// may have just failed. Preempt retries even if the failure looks permanent, since its caller has no other way to stop
-// a run.
+// may have just failed. Only a connection failure is retried, and for two session timeouts at most. Preempt retries
+// even if that failure looks permanent, since its caller has no other way to stop a run.
 func (l *Log) shouldAwaitFailover(c claim, err error, waited time.Duration) bool {
 	if !state.CauseOf(err).IsConnectionFailure() || waited >= 2*l.opts.Session {
 		return false
@@ -213,9 +213,9 @@ func (l *Log) Held(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	// startEpoch raises the epoch number by l.generation, so a generation of 0 would repeat an old number.
+	// startEpoch adds l.generation to the highest epoch number. It must add at least 1 to get a new number.
 	l.generation = int64(max(generation.ID, 1))
-	if generation.MemberID == l.member {
+	if generation.MemberID == l.memberID {
 		return nil
 	}
 	// After an outage, kafka-go joins the group as a new member. Another run may have taken and released the lock in
@@ -226,9 +226,9 @@ func (l *Log) Held(ctx context.Context) error {
 	if l.contents.highestEpoch > l.expectedEpoch {
 		l.lock.markLost(errUsedByAnother)
 	}
-	l.member = generation.MemberID
-	// The other run may still have a message in transit, whose epoch is higher than l.epoch.
-	// So the next record needs a new epoch.
+	l.memberID = generation.MemberID
+	// Even if the topic shows no other run, a message of one can still be in transit. Its epoch would win over
+	// l.epoch, so the next record needs a new, higher epoch.
 	l.epochIsOpen = false
 	return l.lock.knownLoss()
 }

@@ -89,8 +89,9 @@ func (c *logContents) add(m message) {
 	}
 }
 
-// has reports whether a message, or a tombstone, has taken effect.
-func (c *logContents) has(m message) bool {
+// hasApplied reports whether the contents have a message with its value. For a tombstone, it reports whether
+// the key is gone.
+func (c *logContents) hasApplied(m message) bool {
 	id, _ := parseKey(m.key)
 	found, exists := c.messages[id]
 	if isTombstone := m.value == nil; isTombstone {
@@ -99,13 +100,13 @@ func (c *logContents) has(m message) bool {
 	return exists && bytes.Equal(found.value, m.value)
 }
 
-// start returns the offset of the oldest message that is not deleted. No reader needs an earlier one.
-func (c *logContents) start() int64 {
-	start := c.end
+// oldestOffset returns the offset of the oldest message that is not deleted. No reader needs an earlier one.
+func (c *logContents) oldestOffset() int64 {
+	oldest := c.end
 	for _, m := range c.messages {
-		start = min(start, m.offset)
+		oldest = min(oldest, m.offset)
 	}
-	return start
+	return oldest
 }
 
 // isFenced reports whether the topic has a message of another epoch, with the same or a higher number.

@@ -31,8 +31,8 @@ func (l *Log) fetch(ctx context.Context, offset int64) (*kafka.FetchResponse, er
 			return resp, nil
 		}
 		l.knownLeader = nil
-		refusal, isRefusal := errors.AsType[*state.Error](err)
-		isFinalRefusal := isRefusal && !kerr.IsRetriable(kerr.ErrorForCode(refusal.Code))
+		refusal, hasErrorCode := errors.AsType[*state.Error](err)
+		isFinalRefusal := hasErrorCode && !kerr.IsRetriable(kerr.ErrorForCode(refusal.Code))
 		isOverdue := time.Since(began) >= 2*l.client.opts.Timeout
 		holdsLock := l.lock != nil
 		switch {
@@ -42,7 +42,7 @@ func (l *Log) fetch(ctx context.Context, offset int64) (*kafka.FetchResponse, er
 			return nil, fmt.Errorf("reading the journal's topic %q: %w", l.opts.Topic, err)
 		case isOverdue:
 			return nil, l.unavailable(err)
-		case !holdsLock && l.isPermanent(err): // A lock holder does not give up early, because it is in a run.
+		case !holdsLock && l.isPermanent(err): // A holder keeps trying, since giving up would fail its run.
 			return nil, l.unavailable(err)
 		}
 		if sleep(ctx, 100*time.Millisecond) != nil {
@@ -60,8 +60,9 @@ func (l *Log) isPermanent(err error) bool {
 		return errors.Is(err, state.ErrClosedOnRequest)
 	}
 	b := l.client.brokers.withID(noAnswer.Broker)
-	isFailingOver := b != nil && b.Health() == connection.Failing && b.FailingFor() < connection.SilenceTimeout
-	return !isFailingOver
+	// If the broker has only just begun to fail, it may have died, and Kafka may be about to replace it.
+	mayFailOver := b != nil && b.Health() == connection.Failing && b.FailingFor() < connection.SilenceTimeout
+	return !mayFailOver
 }
 
 // leader returns the leader of the topic. The result is cached until a fetch fails.

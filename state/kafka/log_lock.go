@@ -34,8 +34,8 @@ type groupLock struct {
 	generation *kafka.Generation
 	// lost is the reason why the lock was lost, or nil.
 	lost error
-	// queued is true while this member has asked the holder to stop and waits for it to leave.
-	queued bool
+	// waitsForHolder is true while this member has asked the holder to stop and waits for it to leave.
+	waitsForHolder bool
 	// assignments counts the generations in which this member has had the partition.
 	assignments int
 	// changed is closed and replaced whenever one of the fields above changes.
@@ -136,7 +136,7 @@ func (l *Log) takeLock(ctx context.Context, c claim, seen holderReading) (*group
 		l.queued = nil
 		return l.awaitAssignment(ctx, lock)
 	}
-	// If the holder is unknown, joining the group shows whether there is one.
+	// errHolderUnknown is no reason to stop, because joining the group shows whether there is a holder.
 	if seen.err != nil && !errors.Is(seen.err, errHolderUnknown) {
 		return nil, "", seen.err
 	}
@@ -212,8 +212,8 @@ func (l *Log) awaitAssignment(ctx context.Context, lock *groupLock) (*groupLock,
 	if err == nil {
 		return lock, generation.MemberID, nil
 	}
-	// If another member has the partition, the lock counts as lost, unless this member preempts and still waits.
-	// A waiting member must stay in the group.
+	// If another member has the partition, noteUnassigned marks the lock as lost, except for a member that preempts.
+	// That member stays in the group, to get the lock when the holder leaves.
 	waitsForHolder := errors.Is(err, errHeldByAnother) && lock.knownLoss() == nil
 	if waitsForHolder {
 		l.queued = lock
@@ -272,7 +272,7 @@ func (g *groupLock) setGeneration(gen *kafka.Generation) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.generation = gen
-	g.queued = false
+	g.waitsForHolder = false
 	if gen != nil {
 		g.assignments++
 	}
@@ -285,8 +285,8 @@ func (g *groupLock) noteUnassigned() {
 	defer g.mu.Unlock()
 	g.generation = nil
 	// A member that preempts waits for its first assignment. For any other member, the lock is lost.
-	g.queued = g.preempts && g.assignments == 0
-	if !g.queued {
+	g.waitsForHolder = g.preempts && g.assignments == 0
+	if !g.waitsForHolder {
 		g.lost = cmp.Or(g.lost, errHeldByAnother)
 	}
 	g.announce()
@@ -325,13 +325,13 @@ func (g *groupLock) confirm(ctx context.Context) (*kafka.Generation, error) {
 	for {
 		g.mu.Lock()
 		gen := g.generation
-		queued := g.queued
+		waitsForHolder := g.waitsForHolder
 		changed := g.changed
 		g.mu.Unlock()
 		if err := g.knownLoss(); err != nil {
 			return nil, err
 		}
-		if queued {
+		if waitsForHolder {
 			return nil, errHeldByAnother
 		}
 		if gen != nil {

@@ -96,6 +96,7 @@ func (l *Log) findStart(ctx context.Context, first, end int64) (int64, error) {
 		return start, nil
 	}
 	_, err := l.read(ctx, end-1, func(m message) bool {
+		// A header that points past its own message cannot be right, and is ignored.
 		if _, ours := parseKey(m.key); ours && m.start <= m.offset {
 			start = max(first, m.start)
 		}
@@ -117,7 +118,8 @@ func (l *Log) read(ctx context.Context, from int64, visit func(message) bool) (i
 		if err != nil || stopped || next >= resp.HighWatermark {
 			return next, err
 		}
-		from = max(next, from+1) // Compaction can leave a batch without messages.
+		// Compaction can leave a batch without messages. Advance by at least 1, or the loop would fetch it forever.
+		from = max(next, from+1)
 	}
 }
 
@@ -247,8 +249,8 @@ func (l *Log) writeBatch(ctx context.Context, messages []message) error {
 		if err == nil {
 			err = r.Error
 		}
-		// If the batch directly follows the known messages, nobody else has written in between. Otherwise
-		// haveArrived, below, reads what the others wrote.
+		// If the batch directly follows the known messages, nobody else has written in between.
+		// l.contents can then be updated without reading the topic.
 		if err == nil && r.BaseOffset == l.contents.end {
 			for _, m := range messages {
 				m.offset = l.contents.end
@@ -262,6 +264,7 @@ func (l *Log) writeBatch(ctx context.Context, messages []message) error {
 		if err != nil && !isRetriable(err) {
 			return fmt.Errorf("writing to the journal's topic %q: %w", l.opts.Topic, fromKafkaGo(err))
 		}
+		// The write has either failed for now, or succeeded at an unexpected offset. The topic shows what has arrived.
 		arrived, readErr := l.haveArrived(ctx, messages)
 		if readErr != nil {
 			return readErr
@@ -293,5 +296,5 @@ func (l *Log) haveArrived(ctx context.Context, messages []message) (bool, error)
 	if laterHolderHasWritten := l.contents.isFenced(l.epoch); laterHolderHasWritten {
 		return false, fmt.Errorf("another run has written to the journal's topic %q", l.opts.Topic)
 	}
-	return lists.All(messages, l.contents.has), nil
+	return lists.All(messages, l.contents.hasApplied), nil
 }

@@ -24,7 +24,7 @@ func (l *Log) OnPreempt(ctx context.Context, stop func(preemptor []byte)) {
 		// member had been in the group then, that member would have got the lock.
 		seen := 1
 		for {
-			assignments, ok := lock.awaitAssignments(ctx, seen)
+			assignments, ok := lock.awaitNextAssignment(ctx, seen)
 			if !ok {
 				return
 			}
@@ -37,9 +37,9 @@ func (l *Log) OnPreempt(ctx context.Context, stop func(preemptor []byte)) {
 	}(l.lock)
 }
 
-// awaitAssignments waits until g.assignments is above seen, and returns the new count. It returns false if ctx ends or
-// the lock is released first.
-func (g *groupLock) awaitAssignments(ctx context.Context, seen int) (int, bool) {
+// awaitNextAssignment waits until g.assignments is above seen, and returns the new count. It returns false if ctx ends
+// or the lock is released first.
+func (g *groupLock) awaitNextAssignment(ctx context.Context, seen int) (int, bool) {
 	for {
 		g.mu.Lock()
 		assignments := g.assignments

@@ -64,12 +64,13 @@ func (l *Log) Checkpoint(ctx context.Context, record []byte) error {
 	if err := l.retry(func() error { return l.write(ctx, l.tombstones()) }); err != nil {
 		return err
 	}
-	l.start = l.contents.start()
-	// Readers start at the checkpoint, so they must fetch all these tombstones. A second checkpoint lets readers skip
-	// them. It pays off if the tombstones cost more than one request plus the bytes of the record.
-	const tombstonesPerRequest = maxItems
-	recordSizeInTombstones := len(record) / messageOverhead
-	if estimatedTombstones > tombstonesPerRequest+recordSizeInTombstones {
+	l.start = l.contents.oldestOffset()
+	// The tombstones come after the checkpoint, so every reader must fetch them. Writing the checkpoint once more,
+	// after the tombstones, lets readers skip them. That costs one request plus the bytes of the record.
+	// To compare the two costs, both are counted in tombstones.
+	const requestCost = maxItems
+	recordCost := len(record) / messageOverhead
+	if estimatedTombstones > requestCost+recordCost {
 		return l.Checkpoint(ctx, record)
 	}
 	return nil
@@ -154,13 +155,13 @@ func (l *Log) startEpoch(ctx context.Context, previous recordID) error {
 	if err := l.Held(ctx); err != nil {
 		return err
 	}
-	if previous.epoch.number > l.contents.highestEpoch {
+	if previousIsGone := previous.epoch.number > l.contents.highestEpoch; previousIsGone {
 		return fmt.Errorf("the journal's topic %q has lost its records", l.opts.Topic)
 	}
 	l.epoch = epochID{number: l.contents.highestEpoch + l.generation, nonce: rand.Text()}
 	l.epochIsOpen = true
 	l.expectedEpoch = l.epoch.number
-	l.start = l.contents.start()
+	l.start = l.contents.oldestOffset()
 	return nil
 }
 

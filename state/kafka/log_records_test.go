@@ -420,7 +420,7 @@ func TestAMessageHasArrivedOnlyIfTheTopicHasItsValue(t *testing.T) {
 		{message{key: "1/a/2/0/1", value: []byte{}}, false},
 		{message{key: "1/a/2/0/1"}, true},
 	} {
-		if got := contents.has(c.message); got != c.want {
+		if got := contents.hasApplied(c.message); got != c.want {
 			t.Errorf("%s=%q: got %t, want %v", c.key, c.value, got, c.want)
 		}
 	}

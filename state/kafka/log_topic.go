@@ -68,7 +68,7 @@ func (l *Log) checkGroupsWork(ctx context.Context) error {
 	if why == "" {
 		return nil
 	}
-	// Confirm the problem, because a hosted cluster can have groups whatever its configs say.
+	// A hosted cluster can have groups whatever its configs say. So fail only if Kafka really has no coordinator.
 	if _, err := l.client.findCoordinator(ctx, l.opts.Topic); errors.Is(err, kerr.CoordinatorNotAvailable) {
 		return fmt.Errorf("the journal's lock needs a consumer group\n"+
 			"%s To work without groups, remove the journal block", why)
@@ -110,7 +110,7 @@ func (l *Log) chooseBrokers(ctx context.Context, brokers []state.Broker) (replic
 	if len(candidates) == 0 {
 		candidates = alive
 	}
-	inSite, inRack := map[string]int{}, map[string]int{}
+	inSite, inRack := map[string]int{}, map[string]int{} // These count the chosen replicas by site and by rack.
 	siteOf := func(b state.Broker) string {
 		if l.siteOf == nil {
 			return ""
@@ -121,6 +121,7 @@ func (l *Log) chooseBrokers(ctx context.Context, brokers []state.Broker) (replic
 	if sites := len(lists.GroupBy(candidates, siteOf)); sites == 2 && !l.hosted {
 		wanted = sites * logMinISR
 	}
+	// The next replica goes to the site with the fewest replicas so far, and then to the rack with the fewest.
 	byReplicasNearby := func(a, b state.Broker) int {
 		bySite := cmp.Compare(inSite[siteOf(a)], inSite[siteOf(b)])
 		byRack := cmp.Compare(inRack[a.Rack], inRack[b.Rack])
@@ -129,8 +130,9 @@ func (l *Log) chooseBrokers(ctx context.Context, brokers []state.Broker) (replic
 	for len(replicas) < wanted && len(candidates) > 0 {
 		b := slices.MinFunc(candidates, byReplicasNearby)
 		candidates = slices.DeleteFunc(candidates, func(other state.Broker) bool { return other.ID == b.ID })
-		hasAlternative := len(replicas) > 0 || len(candidates) > 0
-		if hasAlternative {
+		// If all other candidates were unsuitable, the last one is taken anyway: the topic needs a replica.
+		isLastResort := len(replicas) == 0 && len(candidates) == 0
+		if !isLastResort {
 			dirs, err := l.client.logDirsOf(ctx, b.ID)
 			if state.CauseOf(err).IsConnectionFailure() {
 				unreachable = append(unreachable, b.ID)

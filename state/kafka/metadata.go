@@ -37,14 +37,14 @@ func (c *Client) RefreshMetadata(ctx context.Context, previous *state.Snapshot) 
 		if err != nil {
 			return nil, err
 		}
-		known := map[string][]state.Partition{}
+		known := map[string][]state.Partition{} // These are the partitions that the new snapshot may reuse, by topic.
 		if previous != nil {
 			for _, t := range previous.Topics {
 				known[t.Name] = t.Partitions
 			}
 		}
 		for _, move := range moves {
-			delete(known, move.Topic) // addMoves will modify this topic's partitions.
+			delete(known, move.Topic) // addMoves will modify this topic's partitions, so they must not be shared.
 		}
 		return c.snapshotOf(m, known)
 	})
@@ -75,10 +75,12 @@ type topicReader func(context.Context, []state.OngoingReassignment) (*state.Snap
 // topics contradict the moves, it reads again, for up to about three seconds. It still returns a snapshot if the moves
 // or the brokers that are down cannot be read. Those errors are in the snapshot's Unread, and also in partErrs.
 //
-// If catchUp is not nil, withMoves calls it to update the partitions whose moves ended during the read. That can save
-// another call of read.
+// If updateEnded is not nil, withMoves calls it to update the partitions whose moves ended during the read. That can
+// save another call of read.
 func (c *Client) withMoves(
-	ctx context.Context, read topicReader, catchUp func(context.Context, *state.Snapshot, []state.OngoingReassignment),
+	ctx context.Context,
+	read topicReader,
+	updateEnded func(context.Context, *state.Snapshot, []state.OngoingReassignment),
 ) (_ *state.Snapshot, partErrs []error, _ error) {
 	// Topics and moves come from separate requests. Listing the moves before and after the topics shows which moves
 	// have ended in between.
@@ -91,7 +93,7 @@ func (c *Client) withMoves(
 		}
 		s.TakenAt = taken
 		var after []state.OngoingReassignment
-		if state.CauseOf(movesErr) != state.CauseTimeout { // Do not wait for a second timeout.
+		if state.CauseOf(movesErr) != state.CauseTimeout { // If listing the moves has timed out, do not try again.
 			after, movesErr = c.movesIfOffered(ctx)
 			movesErr = cmp.Or(c.checkZooKeeper(ctx, s.Topics), movesErr)
 		}
@@ -101,9 +103,10 @@ func (c *Client) withMoves(
 		if s.MovesUnknown() {
 			inferMoves(s)
 		}
-		canCatchUp := catchUp != nil && movesErr == nil // After an error, every move can seem to have ended.
-		if ended := endedUnseen(s, before, after); len(ended) > 0 && canCatchUp {
-			catchUp(ctx, s, ended)
+		// If listing the moves has failed, after can be empty, and every move would seem to have ended.
+		canUpdate := updateEnded != nil && movesErr == nil
+		if ended := endedUnseen(s, before, after); len(ended) > 0 && canUpdate {
+			updateEnded(ctx, s, ended)
 		}
 		consistent := addMoves(s, before, after)
 		lastAttempt := backoff > 2*time.Second
@@ -324,7 +327,7 @@ func (c *Client) addDeadBrokers(ctx context.Context, s *state.Snapshot) error {
 		}
 	}
 	registered, err := c.registeredBrokers(ctx)
-	for _, b := range registered.Brokers {
+	for _, b := range registered.Brokers { // The live brokers are already known, so add skips them.
 		add(state.Broker{ID: state.BrokerID(b.NodeID), Rack: orEmpty(b.Rack), Host: b.Host, Port: int(b.Port)})
 	}
 	// If the answer includes fenced brokers, a broker that appears only in replica lists is not registered at all.

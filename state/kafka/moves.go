@@ -67,8 +67,8 @@ func (c *Client) movesIfOffered(ctx context.Context) ([]state.OngoingReassignmen
 // metadata was consistent with the two lists.
 func addMoves(s *state.Snapshot, before, after []state.OngoingReassignment) bool {
 	consistent := true
-	// After RefreshMetadata, a topic can share its partitions with the previous snapshot, unless the topic was
-	// already moving. Shared partitions must be cloned before they are changed.
+	// RefreshMetadata can share a topic's partitions with the previous snapshot, so clone them before changing them.
+	// It never shares those of a topic that has a move in the earlier list.
 	movingBefore := lists.Map(before, func(m state.OngoingReassignment) string { return m.Topic })
 	ownsPartitions := lists.Set(movingBefore)
 	for _, m := range after {

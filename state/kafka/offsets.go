@@ -68,7 +68,8 @@ func (c *Client) partitionOffsets(
 				offsets[tp] = state.Offsets{Earliest: first, Latest: last, CopyFrom: copyFrom[tp]}
 			}
 		}
-		return missingOffsets(err, min(len(earliest), len(latest)), len(ofLeader))
+		answered := min(len(earliest), len(latest)) // A partition needs both offsets.
+		return missingOffsets(err, answered, len(ofLeader))
 	})
 	return offsets, errs
 }
@@ -342,7 +343,7 @@ func (c *Client) addRemoteOffsets(ctx context.Context, s *state.Snapshot) {
 		return q.Tiered && s.Partition(q.TopicPartition).Offsets != nil
 	})
 	addUnreadOffsets(s, askLeaders(queries, func(ofLeader []state.OffsetQuery) error {
-		// listOffsets would return the first local offset, and not the start of the whole log.
+		// This bypasses listOffsets, which would ask for the first local offset instead of the start of the whole log.
 		request := func(timestamp int64) (offsetAnswers, error) {
 			return c.requestOffsets(ctx, ofLeader, consumerReplica, func(state.OffsetQuery) int64 { return timestamp })
 		}
@@ -354,11 +355,11 @@ func (c *Client) addRemoteOffsets(ctx context.Context, s *state.Snapshot) {
 		for _, q := range ofLeader {
 			positions := s.Partition(q.TopicPartition).Offsets
 			if a := starts[q.TopicPartition]; a != nil && a.Offset >= 0 {
-				// Earliest was read first, and retention may have moved the start past it since.
+				// Start must not exceed Earliest, but retention may have deleted records since Earliest was read.
 				positions.Start = new(min(a.Offset, positions.Earliest))
 			}
-			// Before Kafka 3.9, a broker can mistake lastUploadedOffset for a lookup by time. Its answer then has a
-			// timestamp.
+			// Before Kafka 3.9, a broker can mistake lastUploadedOffset for a lookup by time. Such an answer has a
+			// timestamp, and is ignored.
 			if a := uploads[q.TopicPartition]; a != nil && a.Timestamp < 0 {
 				positions.Uploaded = new(a.Offset + 1)
 			}

@@ -49,7 +49,7 @@ func (c *Client) readFrom(id state.BrokerID) requester {
 			return nil, notAlive(id)
 		}
 		resp, err := c.read(ctx, b, req)
-		// directory.update closes and replaces a broker whose address has changed.
+		// c.brokers may have closed and replaced b meanwhile, for example because its address has changed. Read again.
 		if errors.Is(err, connection.ErrClientClosed) && c.brokers.withID(id) != b {
 			return c.readFrom(id)(ctx, req)
 		}

@@ -31,7 +31,7 @@ func (c *Client) MissingRights(ctx context.Context, needed []state.Right) ([]sta
 	if err != nil {
 		return nil, err
 	}
-	allowed[""] = onCluster // A right on the cluster has no topic.
+	allowed[""] = onCluster // allowed is indexed by Right.Topic, which is "" for a right on the cluster.
 	mayNotCreate, err := c.deniedCreations(ctx, lists.SortedUnique(created))
 	if err != nil {
 		return nil, err
@@ -52,13 +52,13 @@ func (c *Client) MissingRights(ctx context.Context, needed []state.Right) ([]sta
 	return missing, nil
 }
 
-// rightToReport returns the right that is certainly missing if Kafka shows a right as denied.
+// rightToReport returns the right to report as missing when Kafka shows a right as denied. Usually they are the same.
 //
-// Without Describe on the cluster, Kafka reports no cluster rights at all, as seen on Kafka 4.4. The client may
-// then have the denied right after all, so the result is Describe.
+// But if the client lacks Describe on the cluster, Kafka shows all cluster rights as denied, as seen on Kafka 4.4.
+// Then only Describe is certainly missing, so the result is Describe.
 func rightToReport(denied state.Right, onCluster *operationSet) state.Right {
 	if denied.Operation == state.OpAlter {
-		return denied // Alter implies Describe, so Kafka never hides it.
+		return denied // Alter implies Describe, so a client that had Alter would be shown its rights.
 	}
 	isClusterRight := denied.Topic == ""
 	hidesClusterRights := onCluster != nil && *onCluster == 0

@@ -30,11 +30,11 @@ func (c *Client) SnapshotOf(ctx context.Context, isWanted func(*state.Topic) boo
 	if err != nil {
 		return nil, err
 	}
-	all := len(s.Topics)
+	topicsInCluster := len(s.Topics)
 	if isWanted != nil {
 		s.Topics = slices.DeleteFunc(s.Topics, func(t state.Topic) bool { return !isWanted(&t) })
 	}
-	isPartial := len(s.Topics) < all
+	isPartial := len(s.Topics) < topicsInCluster
 	addLogDirs := func(ctx context.Context, s *state.Snapshot) []state.Unread {
 		return c.addLogDirs(ctx, s, isPartial)
 	}
@@ -45,7 +45,9 @@ func (c *Client) SnapshotOf(ctx context.Context, isWanted func(*state.Topic) boo
 	}
 	unread := make([][]state.Unread, len(readers))
 	inParallel(len(readers), func(i int) { unread[i] = readers[i](ctx, s) })
-	c.addSkipped(ctx, s) // This finds the tiered bytes that copies skip. It needs the configs and sizes from above.
+	// addSkipped finds the bytes in tiered storage that a new replica does not copy. It runs after the readers,
+	// because it needs their configs and sizes.
+	c.addSkipped(ctx, s)
 	if errors.Is(ctx.Err(), context.Canceled) {
 		return nil, ctx.Err()
 	}
@@ -124,7 +126,7 @@ func (c *Client) addBrokerConfigs(ctx context.Context, s *state.Snapshot) []stat
 
 func brokerResources(brokers []state.Broker) []state.ConfigResource {
 	out := make([]state.ConfigResource, len(brokers))
-	// Copying a whole Broker would race with the goroutines that fill in its other fields.
+	// Loop by index: copying a whole Broker would race with the goroutines that fill in its other fields.
 	for i := range brokers {
 		out[i] = state.ConfigResource{Type: state.BrokerResource, Name: strconv.Itoa(int(brokers[i].ID))}
 	}
@@ -171,6 +173,7 @@ func (c *Client) addLogDirs(ctx context.Context, s *state.Snapshot, isPartial bo
 	}
 	unread := unreadable(state.PartLogDirs, brokerResources(s.Brokers), errs)
 	// Log dirs reveal hidden topics only if brokers have answered, and were asked about all partitions.
+	// Otherwise, unreadTopicList tests whether the client has the right to describe every topic.
 	noneAnswered := lists.All(answers, func(a state.BrokerLogDirs) bool { return a.Dirs == nil })
 	askedAboutAll := len(only) == 0
 	if !askedAboutAll || noneAnswered {
@@ -197,7 +200,7 @@ const partitionsPerPage = 2000
 func (c *Client) addELR(ctx context.Context, s *state.Snapshot) []state.Unread {
 	req := kmsg.NewPtrDescribeTopicPartitionsRequest()
 	req.ResponsePartitionLimit = partitionsPerPage
-	// Copying a whole Topic would race with the goroutines that fill in its other fields.
+	// Loop by index: copying a whole Topic would race with the goroutines that fill in its other fields.
 	for i := range s.Topics {
 		if anyOutOfSync(s.Topics[i].Partitions) {
 			req.Topics = append(req.Topics, kmsg.DescribeTopicPartitionsRequestTopic{Topic: s.Topics[i].Name})
@@ -228,6 +231,7 @@ func (c *Client) addELR(ctx context.Context, s *state.Snapshot) []state.Unread {
 			break
 		}
 		req.Cursor = &kmsg.DescribeTopicPartitionsRequestCursor{Topic: next.Topic, Partition: next.Partition}
+		// Kafka returns topics in the order of their names, so the topics before the cursor are complete.
 		isDone := func(t kmsg.DescribeTopicPartitionsRequestTopic) bool { return t.Topic < next.Topic }
 		req.Topics = slices.DeleteFunc(req.Topics, isDone)
 	}

@@ -16,8 +16,8 @@ import (
 )
 
 // CreateTopics creates topics. Brokers show them a moment later. A topic that exceeds the quota for
-// new partitions gets kerr.ThrottlingQuotaExceeded (KIP-599). Client.Refusals only validates topics,
-// but it also uses up that quota.
+// new partitions gets kerr.ThrottlingQuotaExceeded (KIP-599). Topics that Client.Refusals has merely
+// validated count against that quota, too.
 func (c *Client) CreateTopics(ctx context.Context, topics []state.NewTopic) ([]error, error) {
 	return c.createTopics(ctx, topics, execute)
 }
@@ -141,7 +141,7 @@ func (c *Client) addPartitions(ctx context.Context, adds []state.NewPartitions, 
 		name: "CreatePartitions",
 		mode: mode,
 		key:  func(add state.NewPartitions) string { return add.Topic },
-		// Without assignments, only the total Count is known. It is an upper bound for the new partitions.
+		// Each new partition weighs 1. Without assignments their number is unknown, so use Count, the topic's new total.
 		weight: func(add state.NewPartitions) int { return cmp.Or(len(add.Assignments), int(add.Count)) },
 		send: func(ctx context.Context, to requester, batch []state.NewPartitions) (map[string]error, error) {
 			return c.sendCreatePartitions(ctx, to, batch, mode)

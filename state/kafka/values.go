@@ -13,8 +13,8 @@ import (
 	"ballast/state"
 )
 
-// entityValues has plain values, which are key-value settings such as quotas. It maps the name of
-// an entity, such as a user, to its keys and values.
+// entityValues maps the name of an entity, such as a user, to its settings by key. This file calls such
+// settings plain values. They are the quotas and the cluster-wide defaults of brokers.
 type entityValues = map[string]map[string]string
 
 // valueRequests has the functions that read and write each kind of plain value; see
@@ -160,7 +160,7 @@ func sendDefaults(
 	if result, found := results[clusterDefaults]; found {
 		return map[string]error{defaultsEntity: result}, nil
 	}
-	return nil, err
+	return nil, err // err is nil if the answer omits the defaults. batchWriter.write then reports that.
 }
 
 // quotaParts maps Kafka's entity types to the parts of a state.QuotaEntity.

@@ -67,7 +67,8 @@ func (c *Client) writeTargets(
 	if b := c.brokers.withID(id); b != nil {
 		targets = append(targets, b)
 	}
-	canTryOthers := !controllerOnly || len(targets) == 0 // If the controller is not alive, only the others are left.
+	// Even with controllerOnly, try the other brokers if the controller is not alive.
+	canTryOthers := !controllerOnly || len(targets) == 0
 	if broker == anyBroker && canTryOthers {
 		others := lists.Filter(c.brokers.rankedAlive(), func(b *connection.Broker) bool { return b.ID != id })
 		targets = append(targets, others...)
@@ -88,8 +89,8 @@ func (c *Client) writeToFirst(targets []*connection.Broker) requester {
 		var firstErr error
 		for _, b := range targets {
 			resp, err := b.Write(ctx, req, c.writeTimeout())
-			isRefusal := errors.As(err, new(*state.Error))
-			if err == nil || isRefusal {
+			isKafkaError := errors.As(err, new(*state.Error)) // The write was refused, so its outcome is known.
+			if err == nil || isKafkaError {
 				return resp, err
 			}
 			noAnswer, isNoAnswer := errors.AsType[*state.NoAnswerError](err)
@@ -186,7 +187,8 @@ func (w batchWriter[Item, Key]) writeBatch(
 	var results map[Key]error
 	send := func(to requester) (err error) {
 		results, err = w.send(ctx, to, batch)
-		// Some responses have no top-level error, and repeat NotController for each item instead.
+		// Some responses have no top-level error, and repeat NotController for each item instead. Return it as
+		// the error of the whole request, so that the request is retried.
 		if first := results[w.key(batch[0])]; errors.Is(first, kerr.NotController) {
 			return first
 		}
@@ -236,7 +238,8 @@ func (w batchWriter[Item, Key]) batches(items []Item, errs []error) [][]int {
 			weight = w.weight(item)
 		}
 		last := len(batches) - 1
-		if fits := last >= 0 && len(batches[last]) < maxItems && batchWeight+weight <= maxWeight; fits {
+		fitsInLastBatch := last >= 0 && len(batches[last]) < maxItems && batchWeight+weight <= maxWeight
+		if fitsInLastBatch {
 			batches[last] = append(batches[last], i)
 			batchWeight += weight
 		} else {

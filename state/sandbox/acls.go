@@ -62,9 +62,11 @@ func matchesACL(f *kmsg.DeleteACLsRequestFilter, acl state.ACL) bool {
 	w := wireACL(acl)
 	nameMatches := accepts(f.ResourceName, acl.Name)
 	switch f.ResourcePatternType {
-	case kmsg.ACLResourcePatternTypeAny, w.ResourcePatternType: // The comparison of the names, above, is enough.
+	case kmsg.ACLResourcePatternTypeAny, w.ResourcePatternType:
+		// The filter accepts this ACL's pattern type, so nameMatches stays as it is.
 	case kmsg.ACLResourcePatternTypeMatch:
-		// This type also finds the prefixes and wildcards that cover the name. A nil name has already matched.
+		// MATCH also finds the prefixes and wildcards that cover the name.
+		// If f.ResourceName is nil, nameMatches is already true, so the pointer is not read.
 		nameMatches = nameMatches || acl.Covers(state.Resource{Kind: acl.Kind, Name: *f.ResourceName})
 	default:
 		return false

@@ -104,7 +104,8 @@ func servedVersions() (list []kmsg.ApiVersionsResponseApiKey) {
 func apiVersions(c *call, _ *kmsg.ApiVersionsRequest, resp *kmsg.ApiVersionsResponse) {
 	for _, versions := range servedVersions() {
 		if versions.ApiKey == kmsg.Produce.Int16() && !c.Snapshot.CapsMinISR() {
-			versions.MaxVersion = 9 // Clients then assume Kafka 3.6, which does not cap the min ISR.
+			// Look like Kafka 3.6 to clients. Later versions cap the min ISR at the number of replicas.
+			versions.MaxVersion = 9
 		}
 		if !c.sandbox.isUnsupported(versions.ApiKey) {
 			resp.ApiKeys = append(resp.ApiKeys, versions)

@@ -18,12 +18,12 @@ import (
 type limit struct {
 	// The field left is the bytes per second that are not yet given to any copy.
 	left float64
-	// copies is the number of copies under this limit that have no rate yet.
-	copies int
+	// waitingCopies is the number of copies under this limit that have no rate yet.
+	waitingCopies int
 }
 
 // share returns the rate that each remaining copy gets if they divide the limit equally.
-func (l *limit) share() float64 { return l.left / float64(l.copies) }
+func (l *limit) share() float64 { return l.left / float64(l.waitingCopies) }
 
 // allocateBandwidth sets the rate of every copy by max-min fairness. Each limit is divided equally
 // among its copies. For example, three copies get 30 MB/s each of a link with 90 MB/s. If a throttle
@@ -38,13 +38,13 @@ func (c *cluster) allocateBandwidth() {
 	c.lagging = slices.DeleteFunc(c.lagging, func(f *follower) bool { return f.removed })
 	var waiting []*follower
 	for _, f := range c.lagging {
-		// The rate is the replica's net growth. Retention keeps deleting, so the rate starts at or below zero, and
-		// grantBandwidth adds to it.
+		// f.rate is the replica's net growth: what it copies, minus what retention deletes (the turnover).
+		// grantBandwidth adds the first part later.
 		f.rate = -f.p.turnover
 		if !f.caughtUp && c.canCopy(f) {
 			f.limits = c.limitsOf(f)
 			for _, l := range f.limits {
-				l.copies++
+				l.waitingCopies++
 			}
 			waiting = append(waiting, f)
 		}
@@ -80,13 +80,14 @@ func smallestShare(copies []*follower) float64 {
 func (c *cluster) grantBandwidth(f *follower, rate float64) {
 	from, to := c.byID[f.p.leader], c.byID[f.broker]
 	f.rate += rate
+	// The copy counts as traffic on the links of both brokers.
 	from.sending.copies += rate
 	to.receiving.copies += rate
 	for _, l := range f.limits {
 		l.left = max(0, l.left-rate)
-		l.copies--
+		l.waitingCopies--
 	}
-	to.dir(f.p).inflow += max(0, f.rate)
+	to.dir(f.p).inflow += max(0, f.rate) // The disk fills only by the replica's net growth.
 }
 
 // resetLimits resets all limits before they are divided. From each throttle it subtracts the

@@ -149,7 +149,7 @@ func (c *cluster) refusesConfig(key string, value *string) bool {
 
 // listedReplicas returns the replicas of a partition as the cluster lists them in its responses.
 func (c *cluster) listedReplicas(p *partition, replicas []int32) []int32 {
-	// If the answering broker lags, replicas can be older than p.replicas. p.removing does not apply to such a list.
+	// A broker that lags can pass an older list of replicas. p.removing applies only to the current list, p.replicas.
 	if c.behaves(ListTargets) && len(p.removing) > 0 && slices.Equal(replicas, p.replicas) {
 		return without(replicas, p.removing)
 	}
@@ -223,9 +223,8 @@ func (c *cluster) moveOneReplica(t *topic) {
 	for _, b := range c.live() {
 		if !slices.Contains(p.replicas, b.id) {
 			c.reportDisturbance(Disturbance{Topic: t.name})
-			// The move is refused if it keeps an unregistered broker. The cluster then skips this
-			// turn.
 			allButLast := p.replicas[:len(p.replicas)-1]
+			// reassign fails if one of the remaining replicas is on an unregistered broker. Nothing moves then.
 			_ = c.reassign(p, with(allButLast, b.id))
 			return
 		}

@@ -46,8 +46,9 @@ func (c *scaled) Sleep(ctx context.Context, d time.Duration) error {
 
 // Manual is a clock that moves only when Advance is called.
 type Manual struct {
-	mu      sync.Mutex
-	now     time.Time
+	mu  sync.Mutex
+	now time.Time
+	// waiting has a channel for each caller of Sleep, with the time at which Advance must close it.
 	waiting map[chan struct{}]time.Time
 }
 

@@ -31,8 +31,9 @@ type brokerConfig struct {
 var (
 	// topicConfigs has the topic configs by name.
 	topicConfigs = map[string]*state.TopicConfig{}
-	// inheritedFrom has the topic config that inherits from each broker config, by the name of the broker config.
-	inheritedFrom = map[string]*state.TopicConfig{}
+	// inheritedBy maps a broker config to the topic config that inherits it, such as log.retention.ms to retention.ms.
+	inheritedBy = map[string]*state.TopicConfig{}
+	// brokerConfigs has the broker configs that no topic config inherits, by name.
 	brokerConfigs = map[string]brokerConfig{
 		state.LeaderRate:          {kind: state.TypeLong, unset: true},
 		state.FollowerRate:        {kind: state.TypeLong, unset: true},
@@ -59,7 +60,7 @@ func init() {
 		k := &state.TopicConfigs[i]
 		topicConfigs[k.Name] = k
 		if k.Broker != "" {
-			inheritedFrom[k.Broker] = k
+			inheritedBy[k.Broker] = k
 		}
 	}
 }
@@ -177,8 +178,8 @@ func checkBrokerConfig(key string, value *string, forAllBrokers bool) error {
 	}
 	isNegativeLong := k.kind == state.TypeLong && strings.HasPrefix(strings.TrimSpace(*value), "-")
 	problem := typeProblem(typeOf(key), *value)
-	if inherited := inheritedFrom[key]; inherited != nil {
-		problem = valueProblem(inherited, *value)
+	if topicConfig := inheritedBy[key]; topicConfig != nil {
+		problem = valueProblem(topicConfig, *value)
 	} else if problem == "" && isNegativeLong {
 		problem = "Value must be at least 0"
 	}
@@ -210,7 +211,7 @@ func (c *cluster) brokerSettings(b *broker, key string) (out []setting) {
 		add(b.static, kmsg.ConfigSourceStaticBrokerConfig)
 	}
 	add(c.static, kmsg.ConfigSourceStaticBrokerConfig)
-	if k := inheritedFrom[key]; k != nil && !slices.Contains(inOtherUnits, key) {
+	if k := inheritedBy[key]; k != nil && !slices.Contains(inOtherUnits, key) {
 		out = append(out, setting{name: key, value: k.Default, source: kmsg.ConfigSourceDefaultConfig})
 	} else if k, ok := brokerConfigs[key]; ok && !k.unset {
 		out = append(out, setting{name: key, value: k.value, source: kmsg.ConfigSourceDefaultConfig})
@@ -243,12 +244,13 @@ func (c *cluster) topicValue(t *topic, key string, b *broker) (string, kmsg.Conf
 func (c *cluster) checkCombination(t *topic, changes map[string]*string) error {
 	valueAfter := func(key string) (_ string, known bool) {
 		value, changed := changes[key]
+		isDeleted := changed && value == nil
 		if value != nil {
 			return *value, true
 		}
 		source := t
-		if changed {
-			source = &topic{} // The override is deleted, so the value is that of a topic without overrides.
+		if isDeleted {
+			source = &topic{} // A topic without overrides gives the inherited value.
 		}
 		effective, _ := c.topicValue(source, key, nil)
 		return effective, true

@@ -108,7 +108,7 @@ func (c *call) topicEntries(t *topic, keys []string) []configEntry {
 // lists keys that it does not know, but hides their values.
 func (c *call) brokerEntries(keys []string) (out []configEntry) {
 	if keys == nil {
-		keys = slices.AppendSeq(slices.Collect(maps.Keys(inheritedFrom)), maps.Keys(brokerConfigs))
+		keys = slices.AppendSeq(slices.Collect(maps.Keys(inheritedBy)), maps.Keys(brokerConfigs))
 		for _, values := range []map[string]string{c.broker.dynamic, c.defaults, c.broker.static, c.cluster.static} {
 			keys = slices.AppendSeq(keys, maps.Keys(values))
 		}
@@ -143,8 +143,8 @@ func brokerEntry(name string, set []setting) configEntry {
 	return e
 }
 
-// entry describes a config for a response. The last argument has the config's values, the effective
-// one first.
+// entry describes a config for a response. The argument set has the config's value at each place
+// where it is set, the effective one first.
 func entry(name string, kind state.ConfigType, set []setting) configEntry {
 	e := kmsg.NewDescribeConfigsResponseResourceConfig()
 	e.Name = name
@@ -190,7 +190,8 @@ func (c *call) alter(r *kmsg.IncrementalAlterConfigsRequestResource, validateOnl
 		if !c.drops(change.Name) {
 			next[change.Name] = value
 		} else if !validateOnly {
-			c.lastFault = c.now // Reporting success for a config that is not stored counts as a fault.
+			// The answer reports success for a config that is not stored. View.LastFault shows that as a fault.
+			c.lastFault = c.now
 		}
 	}
 	if t != nil {
@@ -218,14 +219,15 @@ func (c *call) alter(r *kmsg.IncrementalAlterConfigsRequestResource, validateOnl
 }
 
 // checkedValue returns the value of a config after a change, or nil if it is deleted. t is nil
-// if the resource is not a topic.
+// if the resource is not a topic. The argument before is the resource's current override, or "".
 func (c *call) checkedValue(
 	r *kmsg.IncrementalAlterConfigsRequestResource, t *topic, change configChange, before string,
 ) (*string, error) {
 	kind := typeOf(change.Name)
 	if k := topicConfigs[change.Name]; t != nil && k != nil {
 		kind = k.Type
-		before, _ = c.topicValue(t, change.Name, nil) // APPEND and SUBTRACT start from the inherited list.
+		// For a topic, APPEND and SUBTRACT start from the effective list, even if that is inherited.
+		before, _ = c.topicValue(t, change.Name, nil)
 	}
 	value, err := altered(change, before, kind)
 	switch {

@@ -39,13 +39,13 @@ func (s *Sandbox) loadGroups() {
 			s.ensureSimulatedGroup(name).subscribe(t.Name, min(members, maxSimulated))
 		}
 	}
-	for tp, from := range s.cluster.Snapshot.Partitions {
+	for tp, p := range s.cluster.Snapshot.Partitions {
 		end := s.cluster.partition(tp.Topic, tp.Partition).log.end
-		for name, lag := range lagsOf(from) {
+		for name, lag := range lagsOf(p) {
 			g := s.ensureSimulatedGroup(name)
 			g.offsets[tp] = offset{offset: max(0, end-lag), epoch: -1}
-			if isBeingRead := from.ReadRate.BytesPerSecond > 0; isBeingRead {
-				g.lags[tp] = lag
+			if isBeingRead := p.ReadRate.BytesPerSecond > 0; isBeingRead {
+				g.lags[tp] = lag // From now on, catchUp keeps the group this far behind the producers.
 			}
 		}
 	}

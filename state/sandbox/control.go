@@ -29,6 +29,7 @@ func (s *Sandbox) KillBroker(id state.BrokerID) error {
 // not running.
 func (s *Sandbox) StopBroker(id state.BrokerID) error { return s.endProcess(id, (*cluster).fence) }
 
+// endProcess ends a broker's process. notifyController either fences the broker at once, or schedules that for later.
 func (s *Sandbox) endProcess(id state.BrokerID, notifyController func(*cluster, *broker)) error {
 	c, unlock := s.lock()
 	defer unlock()
@@ -40,7 +41,7 @@ func (s *Sandbox) endProcess(id state.BrokerID, notifyController func(*cluster, 
 	notifyController(c, b)
 	b.running = false
 	b.changedAt = c.now
-	b.joinAt = noEvent
+	b.joinAt = noEvent // A broker that has just restarted must not be unfenced any more.
 	c.ratesStale = true
 	b.listener.Close()
 	b.disconnect()
@@ -67,9 +68,9 @@ func (s *Sandbox) RestartBroker(id state.BrokerID) error {
 	if err != nil {
 		return fmt.Errorf("broker %d: %w", id, err)
 	}
-	clear(b.chosenDirs)
+	clear(b.chosenDirs) // The new process forgets the log dirs that were chosen for replicas it does not have yet.
 	c.reportDisturbance(Disturbance{Liveness: true})
-	c.fence(b) // A broker that registers again is fenced first.
+	c.fence(b) // A killed broker's session may not have expired yet. The broker stays fenced until joinAt.
 	b.running = true
 	b.joinAt = c.now.Add(restartTime)
 	b.outdated = nil // The new process does not serve stale metadata.

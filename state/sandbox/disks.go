@@ -210,7 +210,8 @@ func (c *cluster) dropFuture(f *future) {
 	c.ratesStale = true
 }
 
-// shareDirRate divides a broker's throttle for log directories among its future replicas.
+// shareDirRate divides a broker's throttle for log directories among its future replicas. It also
+// adds each future replica's rate to the inflow of its directory.
 func (c *cluster) shareDirRate(b *broker) {
 	rate := c.throttleRate(b, state.LogDirRate)
 	if isUnthrottled := math.IsInf(rate, 1); isUnthrottled {
@@ -235,7 +236,8 @@ func (c *cluster) copyFutures(b *broker, seconds float64) {
 		f.to.used += got
 		hasCaughtUp := f.rate > 0 && f.missing() < 1
 		if hasCaughtUp && !f.to.overflows() {
-			// dropLog frees the bytes of the future replica too, so they are added again below.
+			// dropLog frees the bytes of both the original and the future replica.
+			// The next two lines put the replica, with its bytes, into its new log directory.
 			c.dropLog(f.p, b.id)
 			f.to.add(f.p)
 			f.to.used += float64(f.p.bytesAt(b.id))

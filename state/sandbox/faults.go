@@ -163,15 +163,16 @@ func (s *Sandbox) HideConfig(key string, delay time.Duration, reads int) {
 // saveOldConfig must be called before a config changes. If HideConfig applies to the key, it saves
 // the value that readers see now.
 func (c *call) saveOldConfig(kind kmsg.ConfigResourceType, name, key string) {
-	k := hiddenKey{kind: kind, name: name, key: key}
+	id := hiddenKey{kind: kind, name: name, key: key}
 	for _, rule := range c.sandbox.configDelays {
 		if rule.key != key {
 			continue
 		}
-		hidden := c.sandbox.hidden[k]
+		hidden := c.sandbox.hidden[id]
+		// If an earlier change is still hidden, readers keep seeing the value from before that change.
 		if hidden == nil || hidden.expired(c.now) {
 			hidden = &hiddenConfig{}
-			c.sandbox.hidden[k] = hidden
+			c.sandbox.hidden[id] = hidden
 			entries, _ := c.configsOf(kind, name, []string{key})
 			if at := slices.IndexFunc(entries, func(e configEntry) bool { return e.Name == key }); at >= 0 {
 				hidden.old = &entries[at]
@@ -183,6 +184,7 @@ func (c *call) saveOldConfig(kind kmsg.ConfigResourceType, name, key string) {
 }
 
 // visible returns a resource's configs as clients see them. A config that HideConfig still hides has its old value.
+// Each call counts as one read of that old value, and as a fault for View.LastFault.
 func (c *call) visible(r *kmsg.DescribeConfigsRequestResource, entries []configEntry) []configEntry {
 	for k, h := range c.sandbox.hidden {
 		sameResource := k.kind == r.ResourceType && k.name == r.ResourceName

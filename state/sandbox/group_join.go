@@ -12,29 +12,25 @@ import (
 // This file answers the requests with which members join, stay in and leave a classic consumer
 // group. groups.go has the group's state.
 
-// await polls the given function, with the sandbox locked, until it returns true. It returns false
-// if the sandbox is closed first. Call it without the lock. It returns with the lock held.
+// await waits until ready returns true. It returns false if the sandbox is closed first.
+// The caller must hold the sandbox's lock, which await releases while it sleeps.
 func (c *call) await(ready func() bool) bool {
-	for {
-		c.sandbox.mu.Lock()
-		if ready() {
-			return true
-		}
+	for !ready() {
 		c.sandbox.mu.Unlock()
 		select {
 		case <-time.After(5 * time.Millisecond): // Polling is cheap enough, since few requests wait.
+			c.sandbox.mu.Lock()
 		case <-c.sandbox.ctx.Done():
 			c.sandbox.mu.Lock()
 			return false
 		}
 	}
+	return true
 }
 
-// awaitGroup makes a member's request wait until ready returns true. Unlike await, it must be called with the lock
-// held. The member's session does not expire during the wait.
+// awaitGroup is await for a member's request. The member's session does not expire during the wait.
 func (c *call) awaitGroup(g *group, m *member, ready func() bool) bool {
 	m.waiting++
-	c.sandbox.mu.Unlock()
 	ok := c.await(func() bool {
 		g.advance(time.Now())
 		return ready()
@@ -161,6 +157,7 @@ func syncGroup(c *call, req *kmsg.SyncGroupRequest, resp *kmsg.SyncGroupResponse
 		}
 		g.state = groupStable
 	}
+	// The other members wait here until the leader has sent the assignments.
 	c.awaitGroup(g, m, func() bool {
 		awaitsAssignments := g.state == groupCompleting && g.generation == req.Generation
 		return !awaitsAssignments || g.hasLeft(m)
@@ -177,8 +174,8 @@ func syncGroup(c *call, req *kmsg.SyncGroupRequest, resp *kmsg.SyncGroupResponse
 	}
 }
 
-// currentMember returns a member of the current generation, or an error code. While the
-// group rebalances the code is REBALANCE_IN_PROGRESS.
+// currentMember returns a member of the current generation and renews its session, or returns an error code.
+// While the group prepares a rebalance, it returns both the member and REBALANCE_IN_PROGRESS.
 func (c *call) currentMember(name, id string, generation int32) (*group, *member, int16) {
 	g, code := c.coordinatedGroup(name)
 	if code != 0 {

@@ -78,8 +78,8 @@ func (c *cluster) coordinator(name string) *broker {
 	return live[int(h.Sum32()%uint32(len(live)))]
 }
 
-// coordinatedGroup returns a group that this broker coordinates, or an error code. A group
-// that does not exist is Dead.
+// coordinatedGroup returns a group that this broker coordinates, or an error code. For an
+// unknown name, it returns a group in the state Dead, and does not store it.
 func (c *call) coordinatedGroup(name string) (*group, int16) {
 	switch {
 	case name == "":

@@ -49,8 +49,8 @@ func (h *history[T]) save(c *cluster, present func() T) {
 	}
 	stillShown := h.after(c.now.Add(-c.longestLag()))
 	// If several changes happen at the same moment, only the state before the first one is ever shown.
-	isSaved := len(stillShown) > 0 && stillShown[len(stillShown)-1].replacedAt.Equal(c.now)
-	if !isSaved {
+	isSavedForNow := len(stillShown) > 0 && stillShown[len(stillShown)-1].replacedAt.Equal(c.now)
+	if !isSavedForNow {
 		stillShown = append(stillShown, pastState[T]{state: present(), replacedAt: c.now})
 	}
 	*h = stillShown
@@ -86,14 +86,15 @@ func (c *cluster) laggingMetadata(p *partition, lag time.Duration) partitionMeta
 	return p.metadata()
 }
 
-// catalog is a copy of the cluster's topics, configs, ACLs and plain values. Each partition has its own history.
+// catalog is a copy of the cluster's topics, configs, ACLs and plain values, such as quotas. It does not copy the
+// partitions, because each has its own history in partition.past.
 type catalog struct {
 	names    []string
 	topics   map[string]*topic
 	topicIDs map[[16]byte]*topic
 	values   map[state.Entity]map[string]string
 	acls     []state.ACL
-	// dynamic has the dynamic configs of each broker.
+	// dynamic maps a broker's id to its dynamic configs.
 	dynamic map[int32]map[string]string
 }
 
@@ -124,7 +125,8 @@ func (c *cluster) copyCatalog() catalog {
 	return saved
 }
 
-// asShown returns the call with the catalog that its broker shows. The result is only for reading.
+// asShown returns the call as its broker sees the cluster. If the broker lags, the result is a copy with an earlier
+// catalog, so it is only for reading.
 func (c *call) asShown() *call {
 	past := c.past.after(c.now.Add(-c.broker.lag))
 	if len(past) == 0 {

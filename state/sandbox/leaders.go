@@ -37,7 +37,7 @@ func (c *cluster) updateFollowers(p *partition, bytes float64) {
 	p.followers = kept
 }
 
-// joinISR adds a follower that has caught up to the ISR. If the follower can no longer copy, it
+// joinISR adds a caught-up follower to the ISR. If the follower can no longer copy, it
 // stays out and must catch up again.
 func (c *cluster) joinISR(f *follower) {
 	p := f.p
@@ -54,8 +54,8 @@ func (c *cluster) joinISR(f *follower) {
 	c.completeMove(p)
 }
 
-// trimELR removes the members of the ISR from the eligible leader replicas. Once the ISR has reached
-// the min ISR, it removes all eligible leader replicas (KIP-966).
+// trimELR removes the members of the ISR from the eligible leader replicas (ELR). Once the ISR has reached
+// the min ISR, it empties the ELR (KIP-966).
 func (c *cluster) trimELR(p *partition) {
 	if len(p.isr) >= min(c.minISR(p.topic), len(p.replicas)) {
 		p.elr = nil
@@ -91,6 +91,7 @@ func (c *cluster) leaveISR(p *partition, id int32) {
 		return
 	}
 	c.saveMetadata(p)
+	// Add the replica to the ELR in any case. trimELR empties the ELR again if the ISR is still large enough.
 	otherELR := without(p.elr, []int32{id})
 	p.elr = with(otherELR, id)
 	p.isr = without(p.isr, []int32{id})
@@ -125,8 +126,8 @@ func (c *cluster) ensureLeader(p *partition) {
 	c.setLeader(p, leader)
 }
 
-// electOutsideISR makes a replica from outside the ISR the only member of the ISR, before it
-// becomes the leader. The partition and the other replicas are truncated to its log.
+// electOutsideISR makes a replica from outside the ISR the only member of the ISR, and truncates the
+// other replicas to its log. The caller then makes it the leader with setLeader.
 func (c *cluster) electOutsideISR(p *partition, id int32) {
 	c.saveMetadata(p)
 	size := p.bytesAt(id)
@@ -245,7 +246,7 @@ func electLeaders(c *call, req *kmsg.ElectLeadersRequest, resp *kmsg.ElectLeader
 			p := &t.Partitions[j]
 			p.ErrorCode, p.ErrorMessage = encodeError(c.elect(t.Topic, p.Partition, req.ElectionType))
 		}
-		if isForAllTopics { // Such an answer omits the partitions that needed no election.
+		if isForAllTopics { // The answer for all topics omits the partitions that needed no election.
 			t.Partitions = slices.DeleteFunc(t.Partitions, func(p kmsg.ElectLeadersResponseTopicPartition) bool {
 				return p.ErrorCode == kerr.ElectionNotNeeded.Code
 			})

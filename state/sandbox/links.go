@@ -74,10 +74,11 @@ func (c *cluster) resetLinks() {
 // fetch needs both.
 func (b *broker) linkDelay() time.Duration {
 	load := max(b.sending.clients+b.sending.copies, b.receiving.clients+b.receiving.copies) / b.link
-	const maxLoad = float64(maxReplicaLag / fullDelay) // This caps the delay at maxReplicaLag.
+	// On a full link, the wait grows in proportion to the load, up to maxReplicaLag.
+	const maxLoad = float64(maxReplicaLag / fullDelay)
 	queue := float64(fullDelay) * min(load, maxLoad)
 	if load < 1 {
-		// The M/M/1 wait grows without bound near full load. There, the linear delay above takes over.
+		// The M/M/1 wait grows without bound near full load, so the proportional wait caps it.
 		mm1Wait := float64(halfFullDelay) * load / (1 - load)
 		queue = min(queue, mm1Wait)
 	}

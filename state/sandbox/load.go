@@ -96,7 +96,8 @@ func (c *cluster) loadBroker(from *state.Broker) error {
 		b.static["broker.rack"] = b.rack
 	}
 	if v := from.TopicDefault(state.RetentionMs); v.Source == state.SourceStatic {
-		b.static["log.retention.ms"] = v.Value // The snapshot can have the retention in hours instead.
+		// The snapshot may have the retention in minutes or hours. TopicDefault gives it in milliseconds.
+		b.static["log.retention.ms"] = v.Value
 	}
 	if v, ok := from.Config[state.TieredStorageConfig]; ok {
 		b.static[state.TieredStorageConfig] = v.Value
@@ -249,7 +250,7 @@ func (c *cluster) loadPartition(t *topic, fromTopic *state.Topic, from *state.Pa
 }
 
 // loadOffsets gives a partition the offsets that it has in the snapshot. It generates offsets if the snapshot has none,
-// or if they imply records above Kafka's usual size limit.
+// or too few records for the size. For example, 3 records cannot hold 1 GB, as Kafka usually limits each to 1 MiB.
 func (p *partition) loadOffsets(from *state.Partition, fromTopic *state.Topic) {
 	const maxRecordSize = 1 << 20
 	l := &p.log
@@ -257,13 +258,14 @@ func (p *partition) loadOffsets(from *state.Partition, fromTopic *state.Topic) {
 		l.start = o.Earliest
 		l.remote = o.Earliest - fromTopic.StartOf(from) // These records are only in tiered storage.
 		records := o.Latest - o.Earliest
-		if recordsFitLimit := records > p.size/maxRecordSize; recordsFitLimit {
+		if hasEnoughRecords := records > p.size/maxRecordSize; hasEnoughRecords {
 			l.end = o.Latest
 			l.recordSize = p.size / records
 			return
 		}
 	} else if p.skipped > 0 {
-		l.start = 1 // A new replica skips tiered records only if the leader's disk no longer has offset 0.
+		// A new replica skips tiered records only if the leader's disk no longer has offset 0, so start after it.
+		l.start = 1
 	}
 	l.end = l.start
 	if p.size > 0 {
@@ -292,7 +294,7 @@ func (c *cluster) loadFollowers(p *partition, copied map[state.BrokerID]int64) {
 	}
 	c.ensureLeader(p)
 	c.completeMove(p)
-	p.epoch = 0 // Changes during loading do not count.
+	p.epoch = 0 // Every partition starts at leader epoch 0, even if loading has changed its leader or replicas.
 }
 
 // loadLog puts a replica into the log directory that the snapshot names. If the snapshot names

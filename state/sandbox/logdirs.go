@@ -51,7 +51,8 @@ func (c *call) replicasIn(
 		if !here {
 			continue
 		}
-		if len(out) == 0 || out[len(out)-1].Topic != p.topic.name {
+		startsNewTopic := len(out) == 0 || out[len(out)-1].Topic != p.topic.name // The partitions are sorted by topic.
+		if startsNewTopic {
 			out = append(out, kmsg.DescribeLogDirsResponseDirTopic{Topic: p.topic.name})
 		}
 		t := &out[len(out)-1]
@@ -60,7 +61,7 @@ func (c *call) replicasIn(
 	return out
 }
 
-// withFutures returns the partitions that have a replica or a future replica here, in order.
+// withFutures returns the partitions that have a replica or a future replica here, by topic and id.
 func (d *logDir) withFutures() []*partition {
 	if len(d.broker.futures) == 0 {
 		return d.replicas
@@ -138,7 +139,9 @@ func (c *call) alterLogDir(tp state.TopicPartition, path string) int16 {
 		return kerr.KafkaStorageError.Code
 	case to.cordoned():
 		return kerr.InvalidReplicaAssignment.Code // Kafka refuses this even if it would cancel a move.
-	case p == nil: // In this case and the next, the broker answers with an error, but remembers the choice.
+	case p == nil:
+		// In this case and the next, the broker has no such replica yet. It answers with an error, but remembers
+		// the directory, to create the replica there later.
 		b.chosenDirs[tp] = to
 		return kerr.UnknownTopicOrPartition.Code
 	case !slices.Contains(p.replicas, b.id):

@@ -20,8 +20,9 @@ func metadata(c *call, req *kmsg.MetadataRequest, resp *kmsg.MetadataResponse) {
 	if old := c.broker.outdated; old != nil {
 		old.answerTo(all, resp)
 		c.lastFault = c.now
+		// Count down the outdated answers. Without a limit, the count is negative from now on and never reaches 0.
 		old.left--
-		if old.left == 0 { // A count that starts at 0 or below never gets here, and means no limit.
+		if old.left == 0 {
 			c.broker.outdated = nil
 		}
 		return
@@ -87,8 +88,8 @@ func (c *call) showTopic(t *topic, out *kmsg.MetadataResponseTopic) {
 	}
 }
 
-// offline returns those of the replicas that are on brokers that are not
-// alive, or on a log directory that has failed. A replica in the ISR never counts as offline.
+// offline returns the replicas whose broker is fenced or whose log directory has failed. A replica in the ISR never
+// counts as offline.
 func (c *cluster) offline(p *partition, replicas []int32) []int32 {
 	var out []int32
 	for _, id := range replicas {
@@ -210,7 +211,7 @@ func (c *call) describePartition(p *partition) kmsg.DescribeTopicPartitionsRespo
 const separateController = 1000
 
 // describeQuorum returns the voters of the metadata quorum: those of the snapshot, or one
-// separate controller. A controller that lags in the snapshot never catches up.
+// separate controller. A dedicated controller that lags in the snapshot never catches up.
 func describeQuorum(c *call, _ *kmsg.DescribeQuorumRequest, resp *kmsg.DescribeQuorumResponse) {
 	voters := lists.Map(c.Snapshot.Voters, func(v state.Voter) int32 { return int32(v.ID) })
 	if len(voters) == 0 {

@@ -223,7 +223,7 @@ type cluster struct {
 	values map[state.Entity]map[string]string
 	// static has the static configs that all brokers share (STATIC_BROKER_CONFIG).
 	static map[string]string
-	// lagging has the followers of all partitions. Removed ones stay until allocateBandwidth runs.
+	// lagging has the out-of-sync replicas of all partitions. Removed ones stay until allocateBandwidth runs.
 	lagging []*follower
 	// moved has the partitions with a move in flight, and some whose move has ended; see
 	// movesInFlight.
@@ -331,7 +331,7 @@ func (c *cluster) addPartition(t *topic, replicas []int32) *partition {
 	return p
 }
 
-// grow adds bytes to the log of every replica that is in sync.
+// grow adds bytes to a partition, and to the disk of every replica that is in sync or has caught up.
 func (c *cluster) grow(p *partition, bytes int64) {
 	for _, id := range p.replicas {
 		if f := p.follower(id); f == nil || f.caughtUp {
@@ -341,6 +341,6 @@ func (c *cluster) grow(p *partition, bytes int64) {
 	p.size += bytes
 }
 
-// isUnregistered reports whether the controller does not know the broker. An unregistered broker
-// registers when it starts.
+// isUnregistered reports whether the controller does not know the broker. That is so if the snapshot has
+// the broker as unregistered, and it is fenced now. While it is up, it counts as registered.
 func (b *broker) isUnregistered() bool { return b.unregistered && b.fenced }

@@ -46,7 +46,7 @@ func findCoordinator(c *call, req *kmsg.FindCoordinatorRequest, resp *kmsg.FindC
 }
 
 func commitOffsets(c *call, req *kmsg.OffsetCommitRequest, resp *kmsg.OffsetCommitResponse) {
-	g, code := c.committer(req)
+	g, code := c.groupForCommit(req)
 	for i, t := range req.Topics {
 		for j, p := range t.Partitions {
 			item := &resp.Topics[i].Partitions[j]
@@ -57,17 +57,16 @@ func commitOffsets(c *call, req *kmsg.OffsetCommitRequest, resp *kmsg.OffsetComm
 				item.ErrorCode = kerr.UnknownTopicOrPartition.Code
 			default:
 				tp := state.TopicPartition{Topic: t.Topic, Partition: p.Partition}
-				delete(g.lags, tp)
+				delete(g.lags, tp) // Stop simulating this offset, or catchUp would overwrite the commit.
 				g.offsets[tp] = offset{offset: p.Offset, epoch: p.LeaderEpoch, metadata: p.Metadata}
 			}
 		}
 	}
 }
 
-// committer returns the group whose offsets a request commits, or an error code. The request must
-// come from a member of the current generation. A request without a member can commit only for a
-// group without members.
-func (c *call) committer(req *kmsg.OffsetCommitRequest) (*group, int16) {
+// groupForCommit returns the group whose offsets a request commits, or an error code. A request that names a
+// member must be of the current generation. Any other request can commit only for a group without members.
+func (c *call) groupForCommit(req *kmsg.OffsetCommitRequest) (*group, int16) {
 	claimsMembership := req.Generation >= 0 || req.MemberID != ""
 	if claimsMembership {
 		g, m, code := c.currentMember(req.Group, req.MemberID, req.Generation)
@@ -91,7 +90,7 @@ func fetchOffsets(c *call, req *kmsg.OffsetFetchRequest, resp *kmsg.OffsetFetchR
 	if req.Version < 8 {
 		resp.Topics, resp.ErrorCode = c.offsetsOfGroup(req.Group, req.Topics)
 	}
-	for i, group := range req.Groups {
+	for i, group := range req.Groups { // Before version 8, this list is empty.
 		var asked []kmsg.OffsetFetchRequestTopic
 		for _, t := range group.Topics {
 			asked = append(asked, kmsg.OffsetFetchRequestTopic{Topic: t.Topic, Partitions: t.Partitions})

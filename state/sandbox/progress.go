@@ -16,8 +16,8 @@ const (
 	logDelay    = 50 * time.Millisecond
 )
 
-// minEventInterval is the shortest time until the next event of a copy. It merges a thousand moves
-// that end at nearly the same time into one event.
+// minEventInterval is the shortest time until the next event of a copy. Without it, a thousand moves
+// that end at nearly the same time would each need their own event.
 const minEventInterval = time.Millisecond
 
 // advance simulates the cluster up to a moment, event by event. Examples of events are an expired
@@ -133,7 +133,7 @@ func (c *cluster) copyFor(d time.Duration) {
 		// than it has on disk.
 		copied = max(-onDisk, copied)
 		if copied == 0 && f.bytes < float64(f.p.size) {
-			continue
+			continue // The replica is stuck. One that misses nothing goes on, to be marked as caught up.
 		}
 		f.bytes += copied
 		c.useDisk(f.p, f.broker, copied)
@@ -173,7 +173,7 @@ func (c *cluster) runDueEvents() {
 		}
 		if c.isDue(f.startAt) {
 			f.startAt = noEvent
-			c.ratesStale = true
+			c.ratesStale = true // The replica may copy from now on, and needs its share of the bandwidth.
 		}
 	}
 }

@@ -39,17 +39,17 @@ func alterReassignments(
 		for _, entry := range t.Partitions {
 			p := c.partition(t.Topic, entry.Partition)
 			if target, ok := targets[p]; ok {
-				delete(targets, p)
+				delete(targets, p)        // A partition with several entries is reassigned only once.
 				_ = c.reassign(p, target) // checkReassignment has accepted it.
 			}
 		}
 	}
 }
 
-// checkReassignment returns the partition of the n-th entry of a request, or the reason why the
-// entry is refused.
+// checkReassignment returns the partition that an entry of a request names, or the reason why the
+// entry is refused. The request's first entry has the number 1.
 func (c *call) checkReassignment(
-	name string, entry kmsg.AlterPartitionAssignmentsRequestTopicPartition, n int,
+	name string, entry kmsg.AlterPartitionAssignmentsRequestTopicPartition, entryNumber int,
 ) (*partition, error) {
 	if c.topics[name] == nil {
 		return nil, refuse(kerr.UnknownTopicOrPartition, "Unable to find a topic named %s.", name)
@@ -58,7 +58,7 @@ func (c *call) checkReassignment(
 	switch {
 	case p == nil:
 		return nil, refuse(kerr.UnknownTopicOrPartition, "Unable to find partition %s:%d.", name, entry.Partition)
-	case n > maxEntries:
+	case entryNumber > maxEntries:
 		return nil, refuse(kerr.UnknownServerError, "")
 	case entry.Replicas == nil: // The entry cancels a move.
 		_, _, err := c.reverted(p)

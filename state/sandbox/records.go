@@ -117,8 +117,9 @@ func initProducer(c *call, req *kmsg.InitProducerIDRequest, resp *kmsg.InitProdu
 // over. It keeps no fetch sessions, so every request must name all of its partitions.
 func fetch(c *call, req *kmsg.FetchRequest, resp *kmsg.FetchResponse) {
 	deadline := time.Now().Add(time.Duration(req.MaxWaitMillis) * time.Millisecond)
+	c.sandbox.mu.Lock()
+	defer c.sandbox.mu.Unlock()
 	c.await(func() bool { return c.read(req, resp) || time.Now().After(deadline) })
-	c.sandbox.mu.Unlock() // await returns with the lock held.
 }
 
 // read fills a response with the available records. It reports whether the response can be sent
@@ -219,7 +220,8 @@ func (c *cluster) deleteBefore(p *partition, offset int64) (int64, int16) {
 	if offset < 0 || offset > l.end {
 		return -1, kerr.OffsetOutOfRange.Code
 	}
-	maxRemoteLeft := max(0, l.start-offset) // Remote records are those before l.start.
+	// The records in tiered storage end at l.start. Of those, only the ones from offset on are left.
+	maxRemoteLeft := max(0, l.start-offset)
 	l.remote = min(l.remote, maxRemoteLeft)
 	if offset > l.start {
 		recordsLeft, allRecords := float64(l.end-offset), float64(l.end-l.start)
@@ -246,7 +248,7 @@ func (c *cluster) trimLaggingFollowers(p *partition, maxBytes int64) {
 		kept := min(f.bytes, float64(maxBytes))
 		c.useDisk(p, f.broker, kept-f.bytes)
 		f.bytes = kept
-		// f.bytes has included skipped tiered bytes, which used no disk space. From now on, all of it is on the disk.
+		// From now on, the follower has skipped nothing. So its skipped bytes, which f.bytes includes, now use disk space.
 		c.useDisk(p, f.broker, f.skipped)
 		f.skipped = 0
 	}
@@ -314,6 +316,7 @@ func (l *log) findDuplicate(records []byte) (int64, bool) {
 	}
 	for i := len(l.batches) - 1; i >= 0; i-- {
 		if b := l.batches[i]; producerOf(b.data) == producerOf(records) {
+			// These bytes hold the producer's id, its epoch and the batch's first sequence number.
 			sameSequence := string(b.data[atProducer:atRecordCount]) == string(records[atProducer:atRecordCount])
 			return b.first, sameSequence
 		}
@@ -342,8 +345,8 @@ func (l *log) offsetAt(timestamp int64, now time.Time) (offset, recordTime int64
 	return offset, recordTime
 }
 
-// newestRecord returns the last offset and the highest timestamp, or -1 for an empty log. Records
-// without a time count as very old.
+// newestRecord returns the last offset and the highest timestamp, or -1 for an empty log. If no record
+// has a time, the timestamp is 1, which makes the records look very old.
 func (l *log) newestRecord(now time.Time) (offset, recordTime int64) {
 	if l.start == l.end {
 		return -1, -1
@@ -359,7 +362,7 @@ func (l *log) newestRecord(now time.Time) (offset, recordTime int64) {
 	return l.end - 1, int64(max(1, highest))
 }
 
-// offsetAt is like log.offsetAt, for the records of one batch from a given offset on. It does not
+// offsetAt is like log.offsetAt for one batch, and ignores the records before the offset start. It does not
 // decode the records, and assumes that their times are evenly spread between the batch's first and
 // highest timestamp.
 func (b batch) offsetAt(timestamp, start int64) (offset, recordTime int64) {

@@ -62,7 +62,7 @@ func mirror(req, resp reflect.Value, code int16) {
 		}
 		from := req.Field(field.from)
 		if from.IsZero() && from.Kind() == reflect.Slice {
-			continue // Another field of the request may have the items.
+			continue // Two request fields can fill one response field. The unused one must not erase the items.
 		}
 		switch {
 		case to.Type() == from.Type():
@@ -88,7 +88,8 @@ type mirroredField struct {
 	isErrorCode bool
 }
 
-// mirroredFieldsOf caches mirroredFields, since finding a field by its name is slow.
+// mirroredFieldsOf caches the result of mirroredFields for each pair of a request type and a response type.
+// Finding a field by its name is slow.
 var mirroredFieldsOf sync.Map
 
 func mirroredFields(req, resp reflect.Type) []mirroredField {

@@ -158,7 +158,7 @@ func (s *Sandbox) listen(first string) error {
 		if err != nil {
 			return fmt.Errorf("sandbox: broker %d: %w", b.id, err)
 		}
-		b.port = int32(l.Addr().(*net.TCPAddr).Port)
+		b.port = int32(l.Addr().(*net.TCPAddr).Port) // This replaces port 0 with the port that was chosen.
 		b.static["listeners"] = "PLAINTEXT://" + b.address()
 		systemChosePort := firstPort == 0
 		usesTCP := s.cluster.Network == nil

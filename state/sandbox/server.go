@@ -51,8 +51,8 @@ func (s *Sandbox) serveConnection(broker int32, conn net.Conn) {
 		if err != nil {
 			return
 		}
-		answer, ok := s.answer(broker, host, raw)
-		if !ok {
+		answer, keepOpen := s.answer(broker, host, raw)
+		if !keepOpen {
 			return
 		}
 		if _, err := conn.Write(answer); err != nil {
@@ -124,8 +124,9 @@ func frame(correlation int32, resp kmsg.Response) []byte {
 	return out
 }
 
-// answer handles one request. It returns false if the connection must end.
-func (s *Sandbox) answer(broker int32, host string, raw []byte) ([]byte, bool) {
+// answer handles one request, and returns the bytes to send back. If keepOpen is false, the caller must close the
+// connection without sending them.
+func (s *Sandbox) answer(broker int32, host string, raw []byte) (answer []byte, keepOpen bool) {
 	r, err := parse(raw)
 	if err != nil {
 		return nil, false
@@ -157,7 +158,7 @@ func (s *Sandbox) answer(broker int32, host string, raw []byte) ([]byte, bool) {
 	if t, ok := resp.(kmsg.SetThrottleResponse); ok {
 		t.SetThrottle(int32(fault.Throttle.Milliseconds()))
 	}
-	answer := frame(r.correlation, resp)
+	answer = frame(r.correlation, resp)
 	s.countAnswer(r.key, len(answer))
 	return answer, !fault.NoAnswer
 }

@@ -20,8 +20,8 @@ type outdatedMetadata struct {
 	left int
 }
 
-// answerTo fills a response from the frozen metadata, with all topics or with those that resp
-// already lists.
+// answerTo fills a response from the frozen metadata. If all is false, it returns only the requested topics, which
+// resp already lists.
 func (old *outdatedMetadata) answerTo(all bool, resp *kmsg.MetadataResponse) {
 	version := resp.Version
 	wanted := resp.Topics
@@ -32,7 +32,7 @@ func (old *outdatedMetadata) answerTo(all bool, resp *kmsg.MetadataResponse) {
 	}
 	resp.Topics = wanted
 	for i := range wanted {
-		wanted[i].ErrorCode = kerr.UnknownTopicOrPartition.Code
+		wanted[i].ErrorCode = kerr.UnknownTopicOrPartition.Code // A matching topic overwrites this error.
 		for _, t := range old.answer.Topics {
 			sameName := wanted[i].Topic != nil && *t.Topic == *wanted[i].Topic
 			sameID := wanted[i].Topic == nil && t.TopicID == wanted[i].TopicID

@@ -8,10 +8,13 @@ import (
 	"ballast/state"
 )
 
-// This file simulates tiered storage. The sandbox uploads nothing, but keeps the remote offsets of its snapshot. A new
-// replica does not copy the bytes of Partition.Skipped. As in Kafka, it then reports a smaller size until retention
-// deletes those records from the other replicas. Sandbox.Snapshot and the disk overflow check use the replica's full
-// size as soon as it catches up, so a test notices a disk that would fill later.
+// This file simulates tiered storage. The sandbox uploads nothing, but keeps the remote offsets of its snapshot.
+//
+// A new replica does not copy the bytes of Partition.Skipped. As in Kafka, it reports a smaller size at first. It
+// reaches the size of the other replicas once retention has deleted the skipped records from them.
+//
+// The sandbox reserves the full size on the disk as soon as the replica catches up. Sandbox.Snapshot and the disk
+// overflow check count the reserved bytes, so a test notices a disk that would fill later.
 
 // localStartOffset is the timestamp with which ListOffsets asks for the first offset on the leader's disk.
 const localStartOffset = -4
@@ -56,11 +59,12 @@ func (c *cluster) reserveSkipped(f *follower) {
 
 // skippedBytes returns the bytes that a replica has skipped, and that the other replicas still have.
 func (d *logDir) skippedBytes(p *partition) int64 {
-	records := min(d.startsAt[p], p.log.end) - p.log.start
-	if records <= 0 {
+	replicaStart := min(d.startsAt[p], p.log.end) // It is 0 for a replica that has skipped nothing.
+	skippedRecords := replicaStart - p.log.start
+	if skippedRecords <= 0 {
 		return 0
 	}
-	return int64(float64(p.size) * float64(records) / float64(p.log.end-p.log.start))
+	return int64(float64(p.size) * float64(skippedRecords) / float64(p.log.end-p.log.start))
 }
 
 // reportedFree returns the free bytes that DescribeLogDirs shows, or -1 if they are unknown. Skipped bytes
@@ -104,6 +108,6 @@ func (c *cluster) waitsForLocalRecord(f *follower) bool {
 	if !hasOnlyRemoteRecords || !slices.Contains(p.adding, f.broker) {
 		return false
 	}
-	set := c.brokerSettings(c.byID[f.broker], state.SkipTieredConfig)
-	return len(set) > 0 && strings.EqualFold(set[0].value, "true")
+	settings := c.brokerSettings(c.byID[f.broker], state.SkipTieredConfig) // The first one is in effect.
+	return len(settings) > 0 && strings.EqualFold(settings[0].value, "true")
 }

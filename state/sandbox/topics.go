@@ -22,14 +22,14 @@ import (
 const notSpecified = -1
 
 func createTopics(c *call, req *kmsg.CreateTopicsRequest, resp *kmsg.CreateTopicsResponse) {
-	partitions := 0
+	partitionsInRequest := 0
 	for i := range req.Topics {
 		t := &req.Topics[i]
 		out := &resp.Topics[i]
 		out.NumPartitions = notSpecified
 		out.ReplicationFactor = notSpecified
 		out.Configs = nil
-		assignments, err := c.newTopic(t, &partitions)
+		assignments, err := c.assignNewTopic(t, &partitionsInRequest)
 		if err == nil {
 			err = c.spendQuota(len(assignments))
 		}
@@ -60,9 +60,9 @@ func (c *cluster) spendQuota(partitions int) error {
 	return nil
 }
 
-// newTopic checks a new topic, and returns the replicas of its partitions. It adds their number to
-// *partitions, the total of the request.
-func (c *call) newTopic(t *kmsg.CreateTopicsRequestTopic, partitions *int) ([][]int32, error) {
+// assignNewTopic checks a new topic, and returns the replicas of its partitions. It does not create the topic.
+// It adds the number of partitions to *partitionsInRequest, because Kafka limits that total.
+func (c *call) assignNewTopic(t *kmsg.CreateTopicsRequestTopic, partitionsInRequest *int) ([][]int32, error) {
 	if problem := nameProblem(t.Topic); problem != "" {
 		return nil, refuse(kerr.InvalidTopicException, "Topic name is invalid: %s", problem)
 	}
@@ -85,18 +85,18 @@ func (c *call) newTopic(t *kmsg.CreateTopicsRequestTopic, partitions *int) ([][]
 	if err := c.checkCombination(&topic{}, overrides); err != nil {
 		return nil, err
 	}
-	*partitions += max(int(t.NumPartitions), len(t.ReplicaAssignment), 1)
-	if *partitions > maxEntries {
+	*partitionsInRequest += max(int(t.NumPartitions), len(t.ReplicaAssignment), 1)
+	if *partitionsInRequest > maxEntries {
 		return nil, refuse(kerr.PolicyViolation, "Excessively large number of partitions per request.")
 	}
-	asked, err := c.hostedTopic(*t)
+	effective, err := c.hostedTopic(*t) // Options.Behaviors can drop the assignment, or change the replication factor.
 	switch {
 	case err != nil:
 		return nil, err
-	case len(asked.ReplicaAssignment) > 0:
-		return c.manualTopic(&asked)
+	case len(effective.ReplicaAssignment) > 0:
+		return c.manualTopic(&effective)
 	}
-	return c.autoTopic(&asked)
+	return c.autoTopic(&effective)
 }
 
 // autoTopic chooses the replicas of a new topic whose request has no assignment.
@@ -162,6 +162,8 @@ func (c *cluster) checkNewPartition(id int32, list []int32, rf int) error {
 	return nil
 }
 
+// create creates a topic that has passed its checks, and describes it in out. With validateOnly, it describes a
+// temporary topic that the cluster does not keep.
 func (c *call) create(
 	t *kmsg.CreateTopicsRequestTopic, assignments [][]int32, validateOnly bool, out *kmsg.CreateTopicsResponseTopic,
 ) {
@@ -298,11 +300,11 @@ func (c *cluster) autoAssign(t *topic, count, rf int) ([][]int32, error) {
 			"Unable to replicate the partition %d time(s): All brokers are currently fenced.", rf)
 	}
 	// Order the brokers so that racks alternate: the first broker of each rack, then the second of each, and so on.
-	inRack := map[string]int{}
+	seenInRack := map[string]int{}
 	indexInRack := map[*broker]int{}
 	for _, b := range c.brokers {
-		indexInRack[b] = inRack[b.rack]
-		inRack[b.rack]++
+		indexInRack[b] = seenInRack[b.rack]
+		seenInRack[b.rack]++
 	}
 	order := slices.Clone(live)
 	slices.SortStableFunc(order, func(a, b *broker) int {

@@ -25,7 +25,7 @@ func (c *cluster) withProducers() iter.Seq[*partition] {
 		}
 		for _, p := range c.growing {
 			if p.turnover != 0 {
-				continue // The partition is also in c.steady.
+				continue // The loop over c.steady has already handled this partition.
 			}
 			if p.leader >= 0 && !yield(p) {
 				return
@@ -62,7 +62,7 @@ type span struct {
 	from, to   time.Time
 }
 
-// startSpan notes that the rate of a partition's producers has just changed.
+// startSpan ends the open span, and starts a new one if the partition has producers. Call it after their rate changes.
 func (p *partition) startSpan(now time.Time) {
 	l := &p.log
 	if last := len(l.spans) - 1; last >= 0 && l.spans[last].to.IsZero() {
@@ -81,6 +81,7 @@ func (p *partition) startTurnover(from *state.Partition, now time.Time) {
 	p.readers = float64(from.ReadRate.BytesPerSecond) / p.turnover
 	p.turnedAt = now
 	recordSize := float64(p.log.bytesPerRecord())
+	// At a very low rate, the age could overflow a time.Duration. So records older than maxAge get no timestamp.
 	maxRecords := maxAge.Seconds() * p.turnover / recordSize
 	records := min(float64(p.log.end-p.log.start), maxRecords)
 	age := p.timeToTurnOver(records * recordSize)
@@ -97,7 +98,7 @@ func (l *log) simulatedOffsetAt(timestamp int64, now time.Time) (offset, recordT
 	clusterAhead := now.Sub(wallClock)
 	since := time.UnixMilli(timestamp).Add(clusterAhead)
 	for _, s := range l.spans {
-		if s.to.IsZero() {
+		if s.to.IsZero() { // The span is still open, so it reaches up to the present.
 			s.end, s.to = l.end, now
 		}
 		isEmpty := s.end <= s.first || !s.to.After(s.from)

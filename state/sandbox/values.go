@@ -85,7 +85,7 @@ func (c *cluster) valuesState() map[string]*state.ValueSet {
 	for _, kind := range state.ValueKinds {
 		sets[kind.Block] = &state.ValueSet{Entities: map[string]map[string]string{}}
 		if initial := c.Snapshot.Values[kind.Block]; initial != nil && !initial.IsKnown() {
-			sets[kind.Block] = initial
+			sets[kind.Block] = initial // A kind that was unreadable or not offered at the start stays so.
 		}
 	}
 	for e, values := range c.values {

@@ -31,22 +31,22 @@ type write struct {
 // follower has held up writes.
 func (c *cluster) writeDelay(p *partition) time.Duration {
 	c.allocateBandwidth()
-	var link, follower time.Duration
+	var worstLink, worstFollower time.Duration
 	for _, id := range p.isr {
 		b := c.byID[id]
-		link = max(link, b.linkDelay())
-		if !b.running {
+		worstLink = max(worstLink, b.linkDelay())
+		if !b.running { // Writes wait for a stopped broker until it leaves the ISR.
 			stoppedAt := b.changedAt
-			follower = max(follower, c.now.Sub(stoppedAt))
+			worstFollower = max(worstFollower, c.now.Sub(stoppedAt))
 		}
 	}
 	for _, f := range p.followers {
 		if c.waitsFor(f) {
 			returnedAt := c.byID[f.broker].changedAt
-			follower = max(follower, c.now.Sub(returnedAt))
+			worstFollower = max(worstFollower, c.now.Sub(returnedAt))
 		}
 	}
-	return link + follower
+	return worstLink + worstFollower
 }
 
 // waitsFor reports whether writes wait for a follower outside the ISR. They do if the follower can copy
@@ -58,7 +58,8 @@ func (c *cluster) waitsFor(f *follower) bool {
 
 // highWatermark returns the offset up to which all replicas in sync have a partition's records.
 // It trails the log end by what the simulated producers write during the write delay. As in Kafka,
-// it does not trail if the leader waits for no follower, however full its link is.
+// a leader that waits for no follower commits at once, however full its link is.
+// The method also updates p.committed, and drops the committed writes from p.pending.
 func (c *cluster) highWatermark(p *partition) int64 {
 	p.applyTurnover(c.now)
 	var delay time.Duration
@@ -68,7 +69,8 @@ func (c *cluster) highWatermark(p *partition) int64 {
 	}
 	waitingRecords := int64(p.writeRate() * delay.Seconds() / float64(p.log.bytesPerRecord()))
 	committed := p.log.end - waitingRecords
-	// A pending write is committed as soon as it has waited for the delay, and no sooner.
+	// Correct that estimate with the pending writes, whose times are known. Include those that have waited for the
+	// delay, and stop before the first one that has not.
 	for len(p.pending) > 0 && c.now.Sub(p.pending[0].at) >= delay {
 		committed = max(committed, p.pending[0].end)
 		p.pending = p.pending[1:]

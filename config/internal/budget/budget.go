@@ -38,7 +38,7 @@ const (
 	// ACLCost is charged per ACL in the top folder.
 	ACLCost = 20
 	// TeamACLCost is charged per ACL in a team's folder, in addition to the bytes of its names. It is higher
-	// because every merge plans and records all ACLs that are still pending.
+	// than ACLCost, because ballast plans and records each ACL again after every Git merge until it is applied.
 	TeamACLCost = 100
 	// DiagnosticCost is charged per error or warning.
 	DiagnosticCost = 400
@@ -108,8 +108,8 @@ func (b *Budget) Evaluate(e hclsyntax.Expression, ctx *hcl.EvalContext) (cty.Val
 		return cty.DynamicVal, nil
 	}
 	v, diags := e.Value(ctx)
-	// A computed string such as "1e999999" could later be converted to a huge number, so CheckText refuses it.
-	// A reference such as local.x computes no new string.
+	// Refuse a computed string such as "1e999999", which hcl could later convert to a huge number.
+	// A reference such as local.x needs no check, because it computes no new string.
 	if _, isReference := e.(*hclsyntax.ScopeTraversalExpr); !isReference && b.Err == nil {
 		b.Err = CheckText(TextOf(v))
 	}

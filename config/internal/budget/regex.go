@@ -70,7 +70,7 @@ func (b *Budget) SpendOnRegex(call RegexCall, args []cty.Value) error {
 	if !call.findsAll {
 		return nil
 	}
-	// Each match is searched twice: below, and by the function itself.
+	// Each match costs two searches: one below to count the matches, and one when the HCL function runs.
 	perMatch := 2*searchCost + ExpressionCost*(1+groups)
 	if hasReplacement := len(args) > 2; hasReplacement {
 		replacement := TextOf(args[2])
@@ -103,7 +103,9 @@ func programSize(re *syntax.Regexp) int {
 		size = len(re.Rune)
 	}
 	if re.Op == syntax.OpCharClass {
-		const runesPerInstruction = 16 // An anchored program copies the class's ranges for each repetition.
+		// A large class counts as several instructions. In a pattern that begins with ^, Go copies the class's
+		// ranges for each repetition.
+		const runesPerInstruction = 16
 		size += len(re.Rune) / runesPerInstruction
 	}
 	for _, sub := range re.Sub {

@@ -14,7 +14,7 @@ import (
 
 // valueSize adds up the cost of a value.
 type valueSize struct {
-	// slack is how much cost can exceed maxValueCost.
+	// slack raises the limit for this value to maxValueCost+slack.
 	slack int
 	// cost is the size of the value, which maxValueCost limits.
 	cost int
@@ -50,7 +50,9 @@ func (s *valueSize) add(v cty.Value, depth int) error {
 	case v.Type().IsSetType():
 		s.conversion += v.LengthInt() * SetElementCost
 	case v.Type().IsTupleType():
-		const comparisonsPerUnit = 400 // The estimate is low, because not every tuple is converted to a list.
+		// To make a list of a tuple, cty compares all pairs of elements. A pair costs little here, because not
+		// every tuple becomes a list.
+		const comparisonsPerUnit = 400
 		s.conversion += v.LengthInt() * v.LengthInt() / comparisonsPerUnit
 	}
 	for it := v.ElementIterator(); it.Next(); {
@@ -89,6 +91,7 @@ func UnificationCost(v cty.Value) int {
 		types = t.TupleElementTypes()
 	}
 	const comparisonsPerUnit = 4
+	// The types string, string, number, string form three runs, so the type changes twice.
 	runsOfOneType := len(slices.CompactFunc(slices.Clone(types), cty.Type.Equals))
 	typeChanges := max(0, runsOfOneType-1)
 	return len(types) * typeChanges / comparisonsPerUnit
@@ -97,6 +100,7 @@ func UnificationCost(v cty.Value) int {
 // MaxDigits limits the digits of a number, and its exponent.
 const MaxDigits = 400
 
+// numberPattern matches a number such as "1.5e+09". Its second group has the exponent's digits, here "9".
 var numberPattern = regexp.MustCompile(`^\s*[+-]?[0-9.]+([eEpP][+-]?0*([0-9]+))?\s*$`)
 
 // CheckText returns an error if a string is not UTF-8, or could be converted to a huge number.

@@ -75,7 +75,8 @@ type Broker struct {
 	silent       bool
 	// lastAnswerAt is when bytes of an answer last arrived.
 	lastAnswerAt time.Time
-	mutedAt      time.Time
+	// mutedAt is when the broker last muted a connection to enforce a quota.
+	mutedAt time.Time
 	// refuses has the API keys of the requests that the broker refuses by closing the connection.
 	refuses map[int16]bool
 }
@@ -159,7 +160,8 @@ func (b *Broker) Read(ctx context.Context, req kmsg.Request, timeout time.Durati
 			return nil, state.ErrClosedOnRequest
 		case closes < closesToRefuse:
 			b.closeIdle() // If the broker has restarted, the idle connections are broken, too.
-		case wasClosed && req.Key() != kmsg.Metadata.Int16(): // confirmRefusal reads Metadata, so it would recurse.
+		case wasClosed && req.Key() != kmsg.Metadata.Int16():
+			// Metadata is excluded because confirmRefusal itself reads Metadata, and would recurse forever.
 			return nil, b.confirmRefusal(ctx, req, timeout)
 		default:
 			return nil, err
@@ -233,7 +235,8 @@ func (b *Broker) Write(ctx context.Context, req kmsg.Request, timeout time.Durat
 		}
 		b.release(c, resp, err)
 		if noAnswer, ok := errors.AsType[*state.NoAnswerError](err); ok {
-			err = b.noAnswer(noAnswer.Cause, noAnswer.Err) // This clears Sent, as only the check was sent.
+			// Only the ApiVersions check was sent, not the write. So rebuild the error with Sent false.
+			err = b.noAnswer(noAnswer.Cause, noAnswer.Err)
 		}
 		if !errors.Is(err, ErrClosed) || closes == closesToRefuse {
 			return nil, err
@@ -254,12 +257,12 @@ func (b *Broker) exchange(
 	// The round trip takes no context. To interrupt it, the connection is closed if the Broker is closed or ctx ends.
 	stopWatchingLifetime := context.AfterFunc(b.lifetime, c.close)
 	defer stopWatchingLifetime()
-	cancelClose := context.AfterFunc(ctx, c.close)
-	// If a quota has muted the connection, idleSince is in the future, by maxMute at most.
+	stopWatchingCtx := context.AfterFunc(ctx, c.close)
+	// If a quota has muted the connection, wait until the mute ends at idleSince. That takes maxMute at most.
 	time.Sleep(time.Until(c.idleSince))
 	c.socket.timeout = timeout
 	resp, err := c.roundTrip(req)
-	isStillOpen := cancelClose()
+	isStillOpen := stopWatchingCtx() // This is false if ctx has ended, which closes the connection.
 	if isStillOpen && err == nil {
 		return resp, nil
 	}
@@ -285,12 +288,13 @@ func (b *Broker) exchangeUnlessSilent(
 	return b.exchange(ctx, c, req, timeout)
 }
 
-// probeIfQuiet starts to open a new connection if nothing has arrived from the broker for
-// probeAfter. Once such an attempt has shown that the broker is silent, it returns the attempt's
-// error.
+// probeIfQuiet watches a request that waits on c. If the request has waited for probeAfter, and nothing has arrived
+// from the broker for that long, it starts to open a new connection. It returns that attempt's error once the
+// broker counts as silent, and nothing has arrived for Dialer.Timeout.
 func (b *Broker) probeIfQuiet(c *conn, sent time.Time) error {
 	b.mu.Lock()
 	defer b.mu.Unlock()
+	// A large answer that is still arriving on c shows that the broker is alive.
 	if at := time.Unix(0, c.socket.lastRead.Load()); at.After(b.lastAnswerAt) {
 		b.lastAnswerAt = at
 	}
@@ -347,7 +351,7 @@ func (b *Broker) acquire(ctx context.Context) (*conn, error) {
 			b.idle = b.idle[:last]
 			b.busy++
 			return c, nil
-		case !failedMeanwhile && b.busy < maxConnections:
+		case !failedMeanwhile && b.busy < maxConnections: // After a failed attempt, wait for a busy connection instead.
 			b.startConnecting()
 		}
 		changed := b.changed
@@ -467,7 +471,7 @@ func (b *Broker) connect() (silent bool) {
 	tookLong := time.Since(began) >= min(probeAfter, b.dialer.Timeout)
 	answeredMeanwhile := b.lastAnswerAt.After(began)
 	b.silent = err != nil && tookLong && !answeredMeanwhile
-	b.connecting = b.silent // startConnecting tries a silent broker again.
+	b.connecting = b.silent // For a silent broker, the loop in startConnecting goes on, so no second loop may start.
 	if err == nil {
 		b.keep(c, 0)
 	}

@@ -117,7 +117,7 @@ func (c *conn) readVersions(req *kmsg.ApiVersionsRequest) error {
 		versions[key.ApiKey] = key
 	}
 	if resp.ErrorCode == kerr.UnsupportedVersion.Code && req.Version > 0 {
-		// Each attempt uses a lower version, so the recursion ends. If the broker names no version, this gives 0.
+		// Each attempt uses a lower version, so the recursion ends. If the broker names no version, ask in version 0.
 		req.Version = min(req.Version-1, versions[req.Key()].MaxVersion)
 		return c.readVersions(req)
 	}
@@ -174,7 +174,7 @@ func readFrame(r io.Reader) ([]byte, error) {
 	if _, err := io.ReadFull(r, header[:]); err != nil {
 		return nil, err
 	}
-	// Kafka begins an answer with its size. Other protocols can be recognized by the same four bytes.
+	// In Kafka's protocol, the first four bytes are the answer's size. They also reveal an answer in TLS or HTTP.
 	size := binary.BigEndian.Uint32(header[:])
 	switch {
 	case header[0] == tlsAlert && header[1] == tlsMajorVersion:

@@ -97,8 +97,8 @@ func (s *frameScanner) scan(piece []byte, complete func(frameHeader)) {
 		}
 		piece = piece[taken:]
 		s.seen += taken
-		// frameSize is not reliable until the header is complete: it can still have bytes of the previous frame.
-		if s.seen >= max(headerSize, s.header.frameSize()) {
+		// Trust frameSize only once the header is complete. Before that, it can have bytes of the previous frame.
+		if s.seen >= headerSize && s.seen >= s.header.frameSize() {
 			complete(s.header)
 			s.seen = 0
 		}

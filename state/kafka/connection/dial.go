@@ -47,8 +47,8 @@ func (b *Broker) open(ctx context.Context, timeout time.Duration) (*conn, error)
 	if known := b.Versions(); known != nil {
 		req.Version = min(req.Version, known[req.Key()].MaxVersion)
 	}
-	// Since Kafka 4.4, a broker refuses a connection that names another cluster or broker
-	// (KIP-1242).
+	// Send the expected ids, to detect an address that leads elsewhere. Since Kafka 4.4, a broker refuses a
+	// connection that names another cluster or broker (KIP-1242).
 	if b.clusterID != "" {
 		req.ClusterID, req.NodeID = &b.clusterID, int32(b.ID)
 	} else {

@@ -17,8 +17,8 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/kerberos"
 )
 
-// loginRetryDelay is the time between failed logins. Without it, an old keytab would fail once per
-// broker, and the KDC could lock the account.
+// loginRetryDelay is how long a failed login is not tried again. Without it, an outdated keytab would cause
+// one failed login per broker, and the KDC could lock the account.
 const loginRetryDelay = 5 * time.Second
 
 // Kerberos is the SASL mechanism GSSAPI (RFC 4752), which kafka-go lacks. All connections share its

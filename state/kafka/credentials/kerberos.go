@@ -31,12 +31,12 @@ type Kerberos struct {
 // SASL checks the files, and returns the credentials for connections. It does not contact the KDC.
 // Its errors are of type *SettingError.
 func (k Kerberos) SASL() (*connection.SASL, error) {
-	first, err := k.newClient()
+	firstClient, err := k.newClient()
 	if err != nil {
 		return nil, err
 	}
-	// A later kinit for another principal must not change who runs this command.
-	k.Principal = first.Credentials.UserName() + "@" + first.Credentials.Realm()
+	// Later logins read the files again. Pin the principal, so that a kinit for another one cannot change who logs in.
+	k.Principal = firstClient.Credentials.UserName() + "@" + firstClient.Credentials.Realm()
 	return &connection.SASL{
 		Mechanism: connection.GSSAPI,
 		Kerberos:  &connection.Kerberos{Principal: k.Principal, Service: cmp.Or(k.Service, "kafka"), NewClient: k.newClient},
@@ -106,11 +106,12 @@ func (k Kerberos) clientFromKeytab(conf *krb5Conf) (*client.Client, error) {
 		return nil, invalid(setting, "has no AES key for this principal. "+
 			"Compare the principal with the output of `klist -ke`")
 	}
-	// The KDC encrypts its answer with the first key type that it supports, so the keytab's types come first. The KDC
-	// may need the other types for the session key.
+	// The KDC encrypts its answer with the first listed key type that it supports. List the keytab's types first,
+	// so that the keytab can decrypt the answer. The KDC may need the other types for the session key.
 	others := lists.Filter(aesKeyTypes, func(t int32) bool { return !slices.Contains(keyTypes, t) })
 	conf.LibDefaults.DefaultTktEnctypeIDs = slices.Concat(usable, others)
-	// Active Directory does not negotiate FAST (RFC 6113), and gokrb5 would then refuse its answer.
+	// Turn off the Kerberos extension FAST (RFC 6113). With it, gokrb5 refuses the answers of Active Directory,
+	// which does not negotiate FAST.
 	return client.NewWithKeytab(name, realm, keys, conf.Config, client.DisablePAFXFAST(true)), nil
 }
 

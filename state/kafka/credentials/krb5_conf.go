@@ -54,9 +54,9 @@ func readKrb5Conf() (*krb5Conf, error) {
 		_, err := os.Stat(path)
 		return err == nil
 	}
+	// If all files in KRB5_CONFIG are missing, neither case applies, and c.read reports the first file.
 	switch {
-	case slices.ContainsFunc(paths, exists):
-		// Like kinit, skip missing files. If all are missing, they stay in paths, so that c.read reports an error.
+	case slices.ContainsFunc(paths, exists): // Like kinit, skip missing files.
 		paths = lists.Filter(paths, exists)
 	case len(paths) == 0 && exists("/etc/krb5.conf"):
 		paths = []string{"/etc/krb5.conf"}
@@ -106,7 +106,7 @@ func (c *krb5Conf) read(path string, depth int) error {
 			scope = scope[:len(scope)-1]
 		case !isAssignment:
 			return invalid(setting, "is invalid in line %d. Write [SECTION], or NAME = VALUE below one", i+1)
-		case value == "{" || value == "":
+		case value == "{" || value == "": // A subsection begins. If value is "", its brace is on the next line.
 			scope = append(scope, name)
 		default:
 			c.set(scope, name, strings.Trim(value, `"*`)) // A trailing * marks a value as final.
@@ -120,7 +120,7 @@ func (c *krb5Conf) include(directive, path string, depth int) error {
 	if directive == "include" {
 		return c.read(path, depth)
 	}
-	// A container often gets its host's krb5.conf without the included directory.
+	// A missing directory is no error: a container often gets its host's krb5.conf without the included directory.
 	entries, err := os.ReadDir(path)
 	if err != nil && !os.IsNotExist(err) {
 		return invalid("The Kerberos includedir "+strconv.Quote(path), "cannot be read. Check its permissions")

@@ -111,8 +111,8 @@ type oauthClient struct {
 	urlEncode bool
 	// assertion returns a signed JSON Web Token that replaces the secret. It can be nil.
 	assertion TokenSource
-	// assertionIsGrant sends the assertion as the grant (RFC 7523, section 2.1). If it is false, the
-	// assertion authenticates the client (section 2.2).
+	// assertionIsGrant means that the client trades the assertion for a token (RFC 7523, section 2.1). If it is
+	// false, the assertion only proves who the client is (section 2.2).
 	assertionIsGrant bool
 	transport        http.Transport
 	last             atomic.Pointer[oauth2.Token]
@@ -124,7 +124,7 @@ func (c *oauthClient) token(ctx context.Context) (string, error) {
 		return last.AccessToken, nil
 	}
 	client := &http.Client{
-		Transport: c, // See RoundTrip.
+		Transport: c, // c.RoundTrip sends the client id and secret as Kafka's Java client does.
 		// Redirects are not followed, because the secret must go only to the configured URL.
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 	}

@@ -128,7 +128,8 @@ func (d derivation) derive(password string, purpose byte, size int) []byte {
 			sum = sha1.Sum(sum[:])
 		}
 		derived = append(derived, sum[:]...)
-		// Each block of the input is a big-endian number. Add 1 and the repeated sum to it.
+		// Change input for the next round. Each 64-byte block is a big-endian number. Add 1 to it, and add the
+		// 20-byte hash in sum, repeated to fill 64 bytes.
 		for block := range slices.Chunk(input, sha1.BlockSize) {
 			carry := 1
 			for i := len(block) - 1; i >= 0; i-- {

@@ -29,7 +29,8 @@ func ReadProperties(setting, path string) (kafka.Options, error) {
 		return kafka.Options{}, err
 	}
 	p := &settings{values: values, dir: filepath.Dir(path), isExpanded: map[string]bool{}}
-	// The protocol and the mechanism come first, since they decide which other properties are used.
+	// Replace references such as ${env:NAME}. The protocol and the mechanism come first, since isIgnored reads them.
+	// The loop meets these two again, but expand changes a property only once.
 	for _, name := range append([]string{"security.protocol", "sasl.mechanism"}, slices.Sorted(maps.Keys(values))...) {
 		if p.isIgnored(name) {
 			continue
@@ -158,8 +159,8 @@ func (p *settings) options() (o kafka.Options, err error) {
 
 var (
 	hostAndPort = regexp.MustCompile(`^[\w.%:\[\]-]+:\d+$`)
-	// plainWord matches a value that is safe to print. After a stray backslash, a value
-	// includes the next line, which can have a secret.
+	// plainWord matches a value that is safe to print. Any other value may contain a secret:
+	// a stray backslash at the end of a line adds the next line to the value.
 	plainWord = regexp.MustCompile(`^[\w.-]+$`)
 )
 
@@ -171,13 +172,13 @@ func (p *settings) check(supported map[string][]string, exempt func(name string)
 	for _, name := range slices.Sorted(maps.Keys(p.values)) {
 		value := p.values[name]
 		choices, known := supported[name]
-		isValue := func(choice string) bool { return strings.EqualFold(choice, value) }
+		matchesValue := func(choice string) bool { return strings.EqualFold(choice, value) }
 		switch {
 		case value == "" || exempt(name):
 			continue
 		case !known:
 			unknown = append(unknown, name)
-		case choices != nil && !slices.ContainsFunc(choices, isValue):
+		case choices != nil && !slices.ContainsFunc(choices, matchesValue):
 			shown := "a value"
 			if plainWord.MatchString(value) && !p.isExpanded[name] {
 				shown = value

@@ -26,8 +26,8 @@ var reference = regexp.MustCompile(`\$\{([\w.-]+):(?:([^}]*):)?([^}:]*)\}`)
 // builtInProviders are the providers that work without config.providers.
 var builtInProviders = map[string]string{"env": envProvider, "file": fileProvider}
 
-// expand replaces the references in a property, once. Text that names no provider stays as it is,
-// since it can be part of a password.
+// expand replaces the references in a property. A second call for the same property does nothing.
+// A reference to an unknown provider stays as it is, since it can be part of a password.
 func (p *settings) expand(name string) (failure error) {
 	if p.isExpanded[name] || !reference.MatchString(p.values[name]) {
 		return nil

@@ -157,7 +157,8 @@ func loadJKS(jks keystore.KeyStore, content []byte, password Password) error {
 		return errDamaged
 	}
 	if password.Text == "" {
-		return nil // The entries are loaded. Without a password, Java does not check the digest either.
+		// Like Java, ignore the digest if there is no password. Load has read all entries before it checks the digest.
+		return nil
 	}
 	return password.decryptionError()
 }

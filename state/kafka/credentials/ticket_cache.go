@@ -21,19 +21,20 @@ var nonFileCache = regexp.MustCompile(`^(KCM|KEYRING|DIR|API|MEMORY|MSLSA):`)
 
 // readCache returns the content of the ticket cache, and the name that errors use for it.
 func (k Kerberos) readCache(conf *krb5Conf) (content []byte, setting string, err error) {
-	setting, name := k.Cache.Setting, k.Cache.File
-	if name == "" {
+	setting, location := k.Cache.Setting, k.Cache.File
+	if location == "" {
 		setting = "The Kerberos ticket cache"
 		uid := strconv.Itoa(os.Getuid())
-		name = cmp.Or(os.Getenv("KRB5CCNAME"), conf.defaults["default_ccache_name"], "/tmp/krb5cc_%{uid}")
-		name = strings.NewReplacer("%{uid}", uid, "%{euid}", uid, "%{USERID}", uid, "%{TEMP}", os.TempDir()).Replace(name)
+		location = cmp.Or(os.Getenv("KRB5CCNAME"), conf.defaults["default_ccache_name"], "/tmp/krb5cc_%{uid}")
+		placeholders := strings.NewReplacer("%{uid}", uid, "%{euid}", uid, "%{USERID}", uid, "%{TEMP}", os.TempDir())
+		location = placeholders.Replace(location)
 	}
 	const advice = "Run `export KRB5CCNAME=FILE:$HOME/.krb5cc; kinit`, or use a keytab"
-	if match := nonFileCache.FindStringSubmatch(name); match != nil {
+	if match := nonFileCache.FindStringSubmatch(location); match != nil {
 		cacheType := match[1]
 		return nil, setting, invalid(setting, "has the type %s, but ballast reads only files. %s", cacheType, advice)
 	}
-	path := strings.TrimPrefix(name, "FILE:")
+	path := strings.TrimPrefix(location, "FILE:")
 	if _, err := os.Stat(path); os.IsNotExist(err) && !k.Cache.isSet() {
 		return nil, setting, invalid(setting, "does not exist. %s", advice)
 	}
