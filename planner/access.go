@@ -32,8 +32,8 @@ func planAccess(d *config.Desired, s *state.Snapshot, p *plans.Plan, r *diagnost
 		r.fail(code, "", compared[0].Block.Source, summary, advice)
 		return
 	}
-	// live.Reader has the principals that ballast's credentials usually map to. If none of them can change ACLs,
-	// possiblyOwn also has every principal that can.
+	// Kafka does not tell ballast its own principal, so there are two guesses. live.Reader has the principals that
+	// ballast's credentials usually map to. If none of them can change ACLs, possiblyOwn adds every principal that can.
 	possiblyOwn := live.OwnPrincipals()
 	for _, a := range compared {
 		address, at := plans.AccessAddress(a.Grantee), a.Block.Source
@@ -66,10 +66,15 @@ func checkLockouts(d *config.Desired, s *state.Snapshot, p *plans.Plan, r *diagn
 	for _, block := range d.Principals {
 		hasBlock[config.Grantee{Principal: block.Name, Team: block.Folder}] = true
 	}
+	// isByTeam reports whether a team's files can be the cause of a change to the grantee's ACLs.
 	isByTeam := func(g config.Grantee) bool {
+		if g.Team == "" {
+			return false
+		}
+		hasTeamBlock := hasBlock[g]
 		hasTopFolderBlock := hasBlock[config.Grantee{Principal: g.Principal}]
-		// If neither the team nor the top folder has a block, the team may just have removed its block.
-		return g.Team != "" && (hasBlock[g] || !hasTopFolderBlock)
+		// A principal without either block also counts, because the team may just have removed its block.
+		return hasTeamBlock || !hasTopFolderBlock
 	}
 	r.list = append(r.list, plans.Lockouts(p, s, isByTeam)...)
 }
@@ -83,6 +88,7 @@ func undeclaredAccess(d *config.Desired, changes []plans.AccessChange) string {
 		}
 	}
 	grants, revocations := plans.ChangedACLs(changes)
+	// Treat the revoked ACLs as the live ones. Surplus then returns those that the configuration would revoke too.
 	var declared, revocable []state.ACL
 	for _, a := range d.Access(revocations) {
 		if !a.Broken {
@@ -108,10 +114,11 @@ func accessInScope(d *config.Desired, s *state.Snapshot, scope plans.Scope) []*c
 	return lists.Filter(valid, func(a *config.Access) bool { return scope.Has(plans.AccessAddress(a.Grantee)) })
 }
 
-// accessInMerge is accessInScope for the scope of a merge, which selects single ACLs instead of whole grantees.
+// accessInMerge is accessInScope for the plan of a Git merge, which applies only what the merged commits changed.
+// Its scope selects single ACLs instead of whole grantees.
 func accessInMerge(d *config.Desired, s *state.Snapshot, scope plans.Scope, valid []*config.Access) []*config.Access {
 	isInScope := func(acl state.ACL) bool {
-		// The key of an absent_principal block brings that principal's ALLOW rules into the scope.
+		// If an absent_principal block is in the scope, so are that principal's ALLOW rules.
 		goesWithPrincipal := !acl.Deny && scope.HasKey(plans.AbsentKey(acl.Principal)) && config.CanDeclare(acl)
 		return scope.HasKey(plans.ACLKey(acl)) || goesWithPrincipal
 	}
@@ -124,7 +131,7 @@ func accessInMerge(d *config.Desired, s *state.Snapshot, scope plans.Scope, vali
 			byGrantee[a.Grantee] = &inScope
 		}
 	}
-	// The plan of a merge can revoke an ACL whose principal no longer has a block.
+	// Add the live ACLs. If the merge has removed a principal's block, an empty one stands in, so its ACLs are revoked.
 	for _, acl := range lists.Filter(s.ACLs(), isInScope) {
 		g := d.GranteeOf(acl)
 		if byGrantee[g] == nil {

@@ -64,8 +64,8 @@ func isMeasured(p *state.Partition, list ...placement.Measure) bool {
 }
 
 // balanceGoal returns what the balance block asks of placement, or nil without such a block. It leaves out a
-// measure that is unknown for too many partitions, and records the unknown loads in the argument
-// shortfall.
+// measure that is unknown for too many partitions, and leaves out disk use if only some disk capacities are known.
+// It records in shortfall which loads and capacities are unknown.
 func balanceGoal(c *clusterModel, shortfall *findings.Balance) *placement.Balance {
 	block := c.config.Balance
 	if block == nil {
@@ -79,7 +79,7 @@ func balanceGoal(c *clusterModel, shortfall *findings.Balance) *placement.Balanc
 		shortfall.UnknownCapacity = unknownCapacities(c)
 	}
 	// ByNetwork stands for both NetworkIn and NetworkOut. If both have unknown rates, shortfall lists only the first.
-	recorded := map[config.Measure]bool{}
+	isInShortfall := map[config.Measure]bool{}
 	for _, m := range measures {
 		lacksCapacities := m.declared == config.ByDisk && len(shortfall.UnknownCapacity) > 0
 		if !block.Uses(m.declared) || lacksCapacities {
@@ -93,8 +93,8 @@ func balanceGoal(c *clusterModel, shortfall *findings.Balance) *placement.Balanc
 		if m.Measure == placement.NetworkOut {
 			goal.LacksTraffic = !isKnownWellEnough
 		}
-		if len(unmeasured) > 0 && !recorded[m.declared] {
-			recorded[m.declared] = true
+		if len(unmeasured) > 0 && !isInShortfall[m.declared] {
+			isInShortfall[m.declared] = true
 			load := findings.UnmeasuredLoad{Measure: m.shown, Partitions: unmeasured, IsBalanced: isKnownWellEnough}
 			shortfall.Unmeasured = append(shortfall.Unmeasured, load)
 		}
@@ -164,7 +164,7 @@ func addObstacles(c *clusterModel, topics []*topicModel, result *placement.Balan
 	if result == nil {
 		return
 	}
-	// The balance pauses for brokers that are down or still catching up. So those that are alive are catching up.
+	// The balance waits for two kinds of brokers: those that are down, and those that are alive but still catching up.
 	awaited := c.ids(result.PausedFor)
 	shortfall.Refilling = c.alive(awaited)
 	shortfall.Down = state.Without(awaited, shortfall.Refilling)
@@ -186,7 +186,8 @@ func addObstacles(c *clusterModel, topics []*topicModel, result *placement.Balan
 	shortfall.BrokersByRack, shortfall.BrokersBySite = c.byRack(c.eligible(nil)), c.bySite(c.eligible(nil))
 	for _, t := range topics {
 		shortfall.EvensTopics = shortfall.EvensTopics || t.rules.EvenReplicas || t.rules.EvenLeaders
-		if !balanceCanMove(c.config, t) && !c.config.Mentions(t.name) && len(t.errors) == 0 {
+		staysForLackOfBlock := !balanceCanMove(c.config, t) && !c.config.Mentions(t.name) && len(t.errors) == 0
+		if staysForLackOfBlock {
 			shortfall.UndeclaredTopics = append(shortfall.UndeclaredTopics, t.name)
 		}
 	}

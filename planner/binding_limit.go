@@ -23,8 +23,8 @@ func bindingLimit(p *plans.Plan, sim *simulation) plans.Limit {
 	if overhead := float64(len(sim.moves)) / movesPerSecond; overhead > max(seconds, negligibleSeconds) {
 		limit, seconds = plans.LimitController, overhead
 	}
-	// No concurrency can make the plan faster than this limit allows. If the simulation comes close to that time,
-	// lifting a limit on concurrent moves would gain too little.
+	// Because of this limit, the plan needs that many seconds even if all moves run at once. If the simulation takes
+	// little longer, the limits on concurrent moves are not the bottleneck.
 	if sim.Seconds < worthLifting*seconds {
 		return limit
 	}
@@ -63,6 +63,7 @@ func rateLimit(a config.Apply) plans.Limit {
 
 // concurrencyLimit lifts the limits on concurrent moves one after another, and returns the one that makes the
 // simulation much shorter. It returns "" if none does. Each limit stays lifted while the next ones are tried.
+// The limit per broker is not removed, but only made four times as high.
 func concurrencyLimit(l schedule.Limits, sim *simulation) plans.Limit {
 	moves := lists.Map(sim.moves, func(m *move) *schedule.Move { return &m.Move })
 	isMuchShorter := func() bool { return worthLifting*schedule.Simulate(moves, l, sim.brokers).Seconds < sim.Seconds }

@@ -15,9 +15,9 @@ import (
 func (b *brokerModel) uncordon() {
 	b.Cordoned = false
 	b.LogDirs = slices.Clone(b.LogDirs) // The snapshot must not change.
-	// The cordon is a list of log dirs. A drain appends to that list, and apply later restores the old list.
-	// The old list is in the journal, which the planner does not read. But the first of several entries, such as "/a"
-	// in "/a,/b", must come from the old list. That log dir therefore stays cordoned.
+	// A log dir stays cordoned if it already was before the drain, because apply restores the old list of log dirs.
+	// That list is in the journal, which the planner does not read. But a drain only appends to the list, so the
+	// first of several entries, such as "/a" in "/a,/b", must be older than the drain.
 	cordonedPaths := b.Config[state.CordonConfig].Value
 	for i := range b.LogDirs {
 		isFirstOfSeveral := strings.HasPrefix(cordonedPaths, b.LogDirs[i].Path+",")
@@ -26,7 +26,7 @@ func (b *brokerModel) uncordon() {
 }
 
 // closeLogDirs keeps new replicas out of the log dirs that the blocks empty, by treating them
-// as cordoned.
+// as cordoned. It closes the whole broker if such a log dir has failed, or if no other accepts replicas.
 func (b *brokerModel) closeLogDirs(blocks config.LogDirs) {
 	b.LogDirs = slices.Clone(b.LogDirs) // The snapshot must not change.
 	for _, block := range blocks {
@@ -38,8 +38,7 @@ func (b *brokerModel) closeLogDirs(blocks config.LogDirs) {
 		b.emptiedDirs = append(b.emptiedDirs, dir.Path)
 		hasOpenDir := slices.ContainsFunc(b.LogDirs, state.LogDir.AcceptsReplicas)
 		// Until it restarts, a broker never copies a partition that it had in a failed log dir. Once those
-		// partitions are rebuilt elsewhere, nothing shows which they were. So the whole broker gets no new
-		// replicas.
+		// partitions are rebuilt elsewhere, nothing shows which they were. So no partition is safe to send there.
 		if dir.Offline || !hasOpenDir {
 			b.noNewReplicas = true
 		}

@@ -23,7 +23,7 @@ func causesOf(c *clusterModel, t *topicModel, a *plans.Assignment) []plans.Addre
 	var causes []plans.Address
 	p := &t.live.Partitions[a.Partition]
 	if a.OnlyCancels() && revertsDrain(c, t, p) {
-		return lists.Map(p.Removing, plans.BrokerAddress)
+		return lists.Map(p.Removing, plans.BrokerAddress) // These brokers have drain = false, which cancels the move.
 	}
 	for _, id := range state.Without(a.Before, a.After) {
 		if c.broker(id).drains || c.broker(id).evicts(p) {
@@ -56,7 +56,8 @@ func demotedBy(topo *topology, t *topicModel, a *plans.Assignment) []state.Broke
 		if !topo.broker(id).demoted {
 			return false
 		}
-		// The broker may be missing from a.After. So also check the order that the list would get without any move.
+		// a.After does not show the demotion of a broker that the move removes. So also check whether the broker
+		// would move back if the partition kept its brokers.
 		reordered := unmovedList(topo, t, &t.live.Partitions[a.Partition])
 		oldPosition := slices.Index(a.Before, id)
 		movesBack := slices.Index(reordered, id) > oldPosition || slices.Index(a.After, id) > oldPosition
@@ -68,6 +69,7 @@ func demotedBy(topo *topology, t *topicModel, a *plans.Assignment) []state.Broke
 // promotedBy returns the broker with leaders = true that is the only reason for a partition's new list, or nil.
 func promotedBy(topo *topology, t *topicModel, p *state.Partition, after []state.BrokerID) *brokerModel {
 	before := p.Target()
+	// Either placement promotes the broker, or the partition returns to its pinned order after a demotion.
 	_, byPlacement := slices.BinarySearch(t.promoted, p.ID)
 	getsPinnedList := t.want != nil && slices.Equal(t.want.Replicas.Pin[p.ID], after)
 	// If the topic's rules choose the brokers in this plan, the pin itself is a reason for the new list.
@@ -75,10 +77,11 @@ func promotedBy(topo *topology, t *topicModel, p *state.Partition, after []state
 	if !byPlacement && !byPin {
 		return nil
 	}
-	// A promotion never changes the brokers. And unmovedList differs if a demotion or a leader rule needs a new order.
-	hasOtherReason := !state.SameSet(before, after) || !slices.Equal(before, unmovedList(topo, t, p))
-	if hasOtherReason {
-		return nil
+	if !state.SameSet(before, after) {
+		return nil // A promotion only reorders a list.
+	}
+	if !slices.Equal(before, unmovedList(topo, t, p)) {
+		return nil // A demotion or a leader rule needs a new order anyway.
 	}
 	for i, id := range after {
 		movesForward := i < slices.Index(before, id)
@@ -119,7 +122,8 @@ func causeInFlight(c *clusterModel, t *topicModel, p *state.Partition, ours bool
 			return plans.BrokerAddress(id)
 		}
 	}
-	// A broker that gets no new replicas is usually being drained outside of the scope.
+	// A broker that gets no new replicas is usually being drained outside of the scope. If the move only replaces
+	// replicas and leaves such a broker, it belongs to that drain, and apply need not wait for it.
 	isClosed := func(id state.BrokerID) bool { return c.broker(id).noNewReplicas }
 	servesOtherDrain := slices.ContainsFunc(p.Removing, isClosed)
 	onlyReplaces := len(p.Adding) == len(p.Removing)
@@ -152,7 +156,8 @@ func reasonsFor(c *clusterModel, t *topicModel, p *state.Partition, before, afte
 	reordered := sameBrokers || preferredMovesBack
 	forBalance := balanced.Copies > 0 || (byBalance && sameBrokers)
 
-	// A pin, a drain, a disallowed broker or the balance block explains most replaced replicas.
+	// Infer a reason only if more replicas are replaced than the forced removals and the balance block explain.
+	// A pin explains all of them.
 	replaced := min(len(added), len(removed))
 	explained := len(forced) + balanced.Copies
 	var inferred plans.Reason

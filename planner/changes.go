@@ -33,8 +33,8 @@ func planChanges(c *clusterModel, topics []*topicModel) []plans.Change {
 		if change == nil {
 			continue
 		}
-		if at := t.source(""); at.File != "" || t.role == roleAbsent {
-			change.Source = &at
+		if declaredAt := t.source(""); declaredAt.File != "" || t.role == roleAbsent {
+			change.Source = &declaredAt
 		}
 		change.Hosted = c.config.Cluster.Hosted
 		change.TopicID = orEmpty(t.live).ID
@@ -120,8 +120,9 @@ func factorChange(t *topicModel) *plans.BeforeAfter {
 		}
 	}
 	was := affected.UsualFactor()
-	isDeclared, affectsAny := factor != 0, was != 0
-	if isDeclared && affectsAny && was != factor {
+	declaresFactor := factor != 0
+	affectsAnyPartition := was != 0 // UsualFactor is 0 for a topic without partitions.
+	if declaresFactor && affectsAnyPartition && was != factor {
 		return &plans.BeforeAfter{Before: was, After: factor}
 	}
 	return nil
@@ -151,7 +152,7 @@ func newAssignment(
 		return a, demotesDuringMove || needsElection(c.topology, t, p)
 	}
 	if a.OnlyCancels() && a.Copies() > 0 {
-		// Copies counts the old replicas that the cancelled move would have dropped. They still have their data.
+		// Cancelling the move [1 2] -> [1 3] counts broker 2 as a copy. But it still has its data, so no bytes move.
 		a.Bytes = new(int64(0))
 		return a, true
 	}

@@ -100,8 +100,8 @@ func (c *clusterModel) eligible(want *config.Topic) []int16 {
 	return c.brokersWhere(func(b *brokerModel) bool { return c.whyIneligible(want, b) == usable })
 }
 
-// declaredFactor returns the replication factor in a topic's declaration, or 0. Unlike t.want, it also has a
-// factor that is outside of the scope.
+// declaredFactor returns the replication factor in a topic's declaration, or 0. It does so even if the factor is
+// outside of the scope, in which case t.want lacks it.
 func (c *clusterModel) declaredFactor(t *topicModel) int {
 	return cmp.Or(c.declared.Topic(t.name), t.want).ReplicationFactor
 }

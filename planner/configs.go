@@ -82,7 +82,7 @@ func (r configResolver) overridesToSet(t *topicModel) (out []plans.ConfigChange)
 		if same && now.Source == state.SourceTopic {
 			continue
 		}
-		// A value that the topic only inherits still needs its override, or it would follow a new default.
+		// If the value is the same here, the topic only inherits it. The override pins it against a new default.
 		set.Pins = same
 		out = append(out, set)
 	}

@@ -34,8 +34,8 @@ func Undeclared(d *config.Desired, p *plans.Plan) string {
 	}
 	for _, m := range p.LogDirMoves {
 		blocks := d.DeclaredBroker(m.Broker).LogDirs
-		asked := blocks.At(m.From).Drain || d.Balance.Uses(config.ByDisk)
-		if !asked || blocks.At(m.To).Empties() {
+		hasCause := blocks.At(m.From).Drain || d.Balance.Uses(config.ByDisk)
+		if !hasCause || blocks.At(m.To).Empties() {
 			return fmt.Sprintf("moves %s to log dir %q of broker %d", m.TopicPartition, m.To, m.Broker)
 		}
 	}
@@ -200,8 +200,8 @@ func undeclaredBrokerUse(c *clusterModel, t *topicModel, a *plans.Assignment, ad
 	bounds := declaredRackBounds(c, t.want)
 	for _, id := range added {
 		rack := c.broker(id).rackIndex
-		// A rack can keep more replicas than its bound, because a drain does not repair a topic outside of its
-		// scope.
+		// A rack that is already above its bound can stay there. A drain only replaces replicas, and does not repair
+		// the spread of a topic that is outside of the scope.
 		allowed := max(bounds[rack].Max, inRackBefore[rack])
 		if inRackAfter[rack] > allowed {
 			return fmt.Sprintf("uses broker %d for", id)
@@ -218,7 +218,8 @@ func declaredRackBounds(c *clusterModel, want *config.Topic) []placement.Bound {
 		rules.RackSpread, _ = rackRule(c, want)
 		rules.PerRack = perRack(c.topology, want)
 	}
-	// With these two arguments, Bounds puts no limit on a rack for an even spread.
+	// For an even spread, Bounds lets a rack without eligible brokers hold all replicas. So these two arguments
+	// remove the limit of every rack.
 	const unlimitedReplicas = maxBrokers
 	noEligibleBrokers := make([]int16, c.domains.Len())
 	bounds := rules.Bounds(c.domains, unlimitedReplicas, noEligibleBrokers)
@@ -230,11 +231,11 @@ func declaredRackBounds(c *clusterModel, want *config.Topic) []placement.Bound {
 
 // asksFor reports whether the topic's declaration asks for the config change k.
 func asksFor(t *topicModel, k *plans.ConfigChange) bool {
-	_, planned := k.Step().Own()
+	_, plannedOverride := k.Step().Own()
 	canReset := t.role == roleDeclared && !topicconfig.IsForeignKey(k.Name, t.ignoredKeys())
-	if planned == plans.Absent && !canReset {
+	if plannedOverride == plans.Absent && !canReset {
 		return false
 	}
-	declared := plans.SetOrAbsent(plans.ValueIn(t.want.Config, k.Name))
-	return plans.ConfigKey(t.name, k.Name).Same(planned, declared)
+	declaredOverride := plans.SetOrAbsent(plans.ValueIn(t.want.Config, k.Name))
+	return plans.ConfigKey(t.name, k.Name).Same(plannedOverride, declaredOverride)
 }

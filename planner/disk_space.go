@@ -45,7 +45,8 @@ func placementDisk(c *clusterModel, b *brokerModel, use diskUse, l *layout) *pla
 }
 
 // placementLogDirs returns the log dir of each replica of an existing partition, on brokers with several log dirs.
-// Dir is -1 if copies cannot count on the space that the replica would free.
+// Dir is -1 if copies cannot count on the space that the replica would free. That is so if its log dir is closed or
+// unknown, or if ballast cannot choose log dirs.
 func placementLogDirs(c *clusterModel, p *state.Partition) (out []placement.ReplicaDir) {
 	for _, id := range p.Target() {
 		b := c.broker(id)
@@ -85,12 +86,14 @@ func (l *layout) reserveUnlocated(space brokerSpace) {
 		freeInDirs += d.Total - l.before(d).used - l.before(d).leftToCopy
 		totalWeight += weightOf(d)
 	}
+	// This is negative if the broker has more free space than its log dirs seem to have. The log dirs then get that
+	// extra space, but only if the broker has reported it.
 	unlocated := freeInDirs - freeOnBroker
 	for _, d := range open {
 		switch {
 		case l.Fixed: // Kafka chooses the log dirs, so each is left with an equal part of the free space.
 			d.Reserved = d.FreeAtEnd() - freeOnBroker/int64(len(open))
-		case unlocated > 0 || space.free.Known: // A negative amount counts only if the broker reports its free space.
+		case unlocated > 0 || space.free.Known:
 			share := float64(weightOf(d)) / float64(totalWeight)
 			d.Reserved = int64(share * float64(unlocated))
 		}
@@ -157,9 +160,9 @@ func (s brokerSpace) freeAfterArrivals(use diskUse) (free int64, known bool) {
 		return s.capacity - use.total, s.capacity > 0
 	}
 	free = s.free.Bytes - use.arriving - s.toRefill(use)
-	// A copy that reports no progress was just subtracted in full, although a part may be on the disk already.
-	// That part shows as used space that no replica explains. If more space is unexplained than such copies can
-	// take, the disk also holds other data, and nothing is corrected.
+	// A copy that reports no progress was just subtracted in full, so any part that has arrived counts twice. If 4 of
+	// its 10 GB have arrived, free is 4 GB lower than expected, and gets them back. A gap above 10 GB means that the
+	// disk also holds other data, and free stays as it is.
 	expectedFree := s.capacity - use.total
 	unexplained := expectedFree - free
 	mayHaveArrived := 0 < unexplained && unexplained <= use.arrivingUnreported

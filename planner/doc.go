@@ -9,7 +9,8 @@
 //	place.go        the brokers of each partition; package placement decides, with input from
 //	                placement_input.go, kept_racks.go, balance.go and disk_space.go
 //	access.go       which ACLs are granted and revoked; values.go does the same for quotas and broker defaults
-//	changes.go      how each topic changes (leaders.go, causes.go); takeover.go says what waits for no copy
+//	changes.go      how each topic changes (leaders.go, causes.go); takeover.go replaces ballast's running
+//	                moves, and hands over the leaders of demoted brokers before the copies end
 //	log_dirs.go     which log dir of a broker holds each replica; package logdirs decides
 //	hosted.go       replaces the stages about brokers if the cluster places replicas itself
 //	unmet.go        what is still not true after the plan; unmovable.go plans again if a topic cannot move

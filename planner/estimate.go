@@ -103,9 +103,9 @@ func movesOf(c *clusterModel, t *topicModel) []move {
 func newMove(c *clusterModel, t *topicModel, a *plans.Assignment) move {
 	topo := c.topology
 	p := &t.live.Partitions[a.Partition]
-	before, leader := a.StartsFrom(), p.Leader
+	startsFrom, leader := a.StartsFrom(), p.Leader
 	if a.Interim != nil {
-		leader = a.Interim[0] // A demotion elects this broker before the move starts.
+		leader = a.Interim[0] // A demotion or a handover elects this broker before the move starts.
 	}
 	m := schedule.Move{
 		Bytes:     unknownSize,
@@ -124,9 +124,9 @@ func newMove(c *clusterModel, t *topicModel, a *plans.Assignment) move {
 		}
 		return slices.Clip(buffer[start:])
 	}
-	m.To = indexesWithout(a.After, before)
-	m.From = indexesWithout(before, a.After)
-	m.Need = needOf(c, t, p, topo.countOnline(p, before), topo.countOnline(p, a.After))
+	m.To = indexesWithout(a.After, startsFrom)
+	m.From = indexesWithout(startsFrom, a.After)
+	m.Need = needOf(c, t, p, topo.countOnline(p, startsFrom), topo.countOnline(p, a.After))
 	// The move need not restore writes if the plan does so first, by lowering the min ISR.
 	m.Unwritable = m.Unwritable && !c.snapshot.Writable(p, minISRDuringMoves(c, t))
 	if p.Size.Known {
@@ -142,7 +142,8 @@ func newMove(c *clusterModel, t *topicModel, a *plans.Assignment) move {
 // addExistingThrottles limits the speed of brokers that have a throttle which apply does not
 // replace, such as one that another tool has left.
 func addExistingThrottles(c *clusterModel, sim *simulation) {
-	// In is the rate at which a broker receives copies, and Out the rate at which it sends them.
+	// In is the rate at which a broker receives copies, and Out the rate at which it sends them. If apply has its own
+	// throttle, that replaces In. It replaces Out only if it is set on both sides.
 	replacesIn := c.config.Apply.BytesPerSecond > 0
 	replacesOut := replacesIn && c.config.Apply.ThrottleSide == config.BothSides
 	for _, m := range sim.moves {
@@ -261,7 +262,7 @@ func addRepairTimes(e *plans.Estimate, sim *simulation) {
 		minISR, _ := m.topic.live.MinISR()
 		becomesWritable := m.LiveAfter >= min(minISR, len(m.assignment.After))
 		if becomesWritable {
-			e.Unwritable++
+			e.Unwritable++ // It counts the partitions that refuse writes now, and that the plan makes writable.
 			e.WritableSeconds = max(e.WritableSeconds, ended, 1)
 		}
 	}
@@ -276,7 +277,7 @@ func slowStartSeconds(p *plans.Plan, sim *simulation) float64 {
 	if !adaptsRate || !slices.ContainsFunc(sim.moves, isWritten) {
 		return 0
 	}
-	// Copies that take under a second at the full rate end before the ramp does.
+	// Copies that take under a second at the full rate end before the ramp does, so only that part of it counts.
 	return measuringSeconds + min(rampSeconds, rampSeconds*sim.Seconds)
 }
 

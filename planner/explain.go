@@ -133,7 +133,7 @@ func explainPartition(c *clusterModel, topics []*topicModel, t *topicModel, part
 		e.Serves = shownMeasure(balanced.Serves)
 		loadIfMoved = measureIfMoved(c, topics, t, partition)
 	}
-	// Neither a rule nor an extra copy speaks against a contender, so its disk or its load has decided.
+	// A contender is allowed and needs no extra copy. So placement has passed it over for its disk or its load.
 	whyNotChosen := func(contender Alternative, chosen state.BrokerID) string {
 		advantage := ""
 		if contender.Copies < 0 {
@@ -168,7 +168,8 @@ func explainPartition(c *clusterModel, topics []*topicModel, t *topicModel, part
 // isContender reports whether the broker is allowed, and needs no more copies than the plan's choice.
 func (a Alternative) isContender() bool { return a.Allowed && a.Copies <= 0 }
 
-// sparedDisk returns the fuller disk that placement spared by sending a partition's copy to the receiver, or nil.
+// sparedDisk returns the fuller disk that a partition's copy would have gone to, if placement chose the receiver
+// instead for its free space. Otherwise it returns nil.
 func sparedDisk(c *clusterModel, t *topicModel, partition int32, receiver state.BrokerID) *placement.SparedDisk {
 	for i, s := range t.spared {
 		if s.Partition == partition && s.Receiver == c.broker(receiver).index {
@@ -256,11 +257,11 @@ func isImmovable(p *placement.Partition) bool { return p.Frozen && !p.Movable }
 // explainedBounds returns how many replicas of a partition each rack and site can have, as placement saw it.
 // Placement counts a broker that is down or cordoned as usable if it can keep its replica.
 func explainedBounds(topo *topology, t *topicModel, p *placement.Partition) []placement.Bound {
-	kept := lists.Filter(p.Replicas, func(b int16) bool {
+	ineligibleButKept := lists.Filter(p.Replicas, func(b int16) bool {
 		canStay := topo.brokers[b].isDown() || slices.Contains(p.Stays, b)
 		return canStay && !t.rules.IsEligible(b) && !slices.Contains(p.Lost, b)
 	})
-	return boundsOf(topo, t, p, int(p.RF), kept...)
+	return boundsOf(topo, t, p, int(p.RF), ineligibleButKept...)
 }
 
 // replicasAfter counts the replicas of the given topics on each broker after the plan.
@@ -285,10 +286,10 @@ func alternativeOn(c *clusterModel, t *topicModel, e *Explanation, b state.Broke
 	if !a.Allowed || isNewPartition {
 		return a
 	}
-	if alternativeCopies := !slices.Contains(e.Before, other.ID); alternativeCopies {
+	if alternativeNeedsCopy := !slices.Contains(e.Before, other.ID); alternativeNeedsCopy {
 		a.Copies++
 	}
-	if planCopies := !slices.Contains(e.Before, b); planCopies {
+	if planNeedsCopy := !slices.Contains(e.Before, b); planNeedsCopy {
 		a.Copies--
 	}
 	if size := t.live.Partitions[e.Partition].CopySize(); a.Copies != 0 && size.Known {

@@ -50,7 +50,8 @@ func firstStageOf(c *clusterModel, t *topicModel, a *plans.Assignment, received 
 	isRefused := func(id state.BrokerID) bool { return c.broker(id).isRefusedInLists() }
 	added, removed := state.Without(a.After, a.Before), state.Without(a.Before, a.After)
 
-	// Each copy of the first stage replaces one lost replica. The stage must replace all that Kafka refuses in a list.
+	// Each copy of the first stage replaces one lost replica. Kafka refuses a list with an unregistered or cordoned
+	// broker, so the stage must replace the lost replicas on all such brokers.
 	lost := lists.Filter(removed, isOffline)
 	refused := lists.Filter(lost, isRefused)
 	copies := max(neededForWrites, len(refused))
@@ -69,8 +70,8 @@ func firstStageOf(c *clusterModel, t *topicModel, a *plans.Assignment, received 
 	placeholders := slices.Concat(removedButOnline, replacedLater)
 	first := slices.Concat(state.Without(a.After, addedLater), placeholders)
 
-	// Before Kafka 4.3, a move never ends if its list has an offline replica. The second stage can replace such a
-	// move only by dropping a replica, and without placeholders it drops none.
+	// Before Kafka 4.3, a first stage never ends by itself if its list has an offline replica. The second stage must
+	// then replace the running move, which it can do only if it drops a replica. It drops only the placeholders.
 	neverEnds := len(placeholders) == 0 && slices.ContainsFunc(first, isOffline)
 	if neverEnds || slices.ContainsFunc(first, isRefused) {
 		return nil

@@ -31,9 +31,9 @@ func planHandovers(c *clusterModel, topics []*topicModel) {
 	}
 	limits := plans.LimitsOf(c.config.Apply)
 	handovers := schedule.Handovers(scheduled, successors, len(c.brokers), limits)
-	// A disk that is about to fill cannot wait for the elections either.
-	wait := duration(runMargin * limits.ElectionSeconds(len(handovers)))
-	if wait > 0 && len(fillingDisks(c, moves, wait)) > 0 {
+	// The elections delay the copies. Do without handovers if a disk would fill meanwhile.
+	delay := duration(runMargin * limits.ElectionSeconds(len(handovers)))
+	if delay > 0 && len(fillingDisks(c, moves, delay)) > 0 {
 		return
 	}
 	for _, h := range handovers {

@@ -148,6 +148,7 @@ var relaxSpread = diag.Remedy{
 // is to wait for some brokers or to lift their cordons if that helps, and otherwise to relax the rule.
 func rejectInfeasible(c *clusterModel, problem *placement.Problem, t *topicModel, in *placement.Infeasible) {
 	rule := infeasibleRules[in.Rule]
+	// If the cluster has enough eligible brokers, the error points to the attributes that keep the topic off them.
 	fitsUnrestricted := in.Rule == placement.RuleEnoughBrokers && len(c.eligible(nil)) >= in.Need
 	restrictions := brokerRestrictions(t.want)
 	if fitsUnrestricted && len(restrictions) > 0 {
@@ -205,6 +206,7 @@ func brokersThatHelp(c *clusterModel, problem *placement.Problem, t *topicModel,
 	if !isFeasibleWith(c, problem, t, candidates) {
 		return nil
 	}
+	// Drop the candidates of one rack at a time, if the remaining ones are still enough.
 	for _, rack := range slices.Backward(c.racks) {
 		others := lists.Filter(candidates, func(at int16) bool { return c.brokers[at].Rack != rack })
 		if len(others) < len(candidates) && isFeasibleWith(c, problem, t, others) {

@@ -39,7 +39,8 @@ func keptBounds(topo *topology, p *placement.Partition, eligible []int16) []plac
 }
 
 // capForAbsentRacks lowers the racks' upper bounds in place, as if the absent racks took their share of the replicas.
-// Otherwise a restart would raise the bounds of the other racks, and start moves.
+// With three replicas and one of three racks absent, the other two keep a bound of 1. Otherwise the restart of a
+// rack would raise their bound to 2, and start moves.
 //
 // A rack is absent if it has no eligible broker for now: it is down, or its drain is outside of the scope.
 func capForAbsentRacks(topo *topology, p *placement.Partition, eligibleIn []int16, bounds []placement.Bound) {

@@ -47,7 +47,7 @@ func needsNewLeader(topo *topology, t *topicModel, live *state.Partition, p *pla
 	preferred := topo.broker(live.Replicas[0])
 	staysOnItsBrokers := !t.planned() || p.Frozen
 	if staysOnItsBrokers {
-		// Only a demotion can have put a stand-in for the preferred leader first in such a list.
+		// Such a partition needs a successor only if a demotion has already put another broker first in its list.
 		firstInPlan := &topo.brokers[p.Replicas[0]]
 		return preferred.demoted && firstInPlan.ID != preferred.ID
 	}
@@ -99,6 +99,7 @@ func orderOfSuccessors(topo *topology, t *topicModel, p *state.Partition, list [
 		return 0
 	}
 	byRank := func(a, b state.BrokerID) int { return cmp.Compare(rank(a), rank(b)) }
+	// A follower that is demoted outside of the scope is no reason to sort. It goes last if the list is sorted anyway.
 	inScope := lists.Filter(list[1:], func(id state.BrokerID) bool { return !topo.broker(id).demotedOutsideScope })
 	if slices.IsSortedFunc(inScope, byRank) || t.hasFixedOrder(p.ID) {
 		return list
@@ -131,13 +132,13 @@ func canReorderFollowers(topo *topology, p *state.Partition, list []state.Broker
 //
 // A list that names an unregistered broker is returned unchanged, since Kafka would refuse any new order.
 func withAllowedLeader(topo *topology, p *state.Partition, list []state.BrokerID) []state.BrokerID {
-	first := topo.broker(topo.firstAlive(list))
+	wouldLead := topo.broker(topo.firstAlive(list))
 	// Apply elects the first replica of a changed list, so that replica must be able to lead.
-	isAliveButCannotLead := first.Alive && !first.ReplicaState(p).CanLead()
+	isAliveButCannotLead := wouldLead.Alive && !wouldLead.ReplicaState(p).CanLead()
 	cannotBeElected := isAliveButCannotLead && !slices.Equal(list, p.Target())
 	isLedByDemoted := topo.broker(p.Leader).demoted || topo.broker(leaderAfterMove(topo, p)).demoted
 	// A broker whose leaders = false is outside of the scope keeps its leaders, but a pin must not give it new ones.
-	givesLeaderBack := first.demotedOutsideScope && first.ID != topo.firstAlive(p.Target())
+	givesLeaderBack := wouldLead.demotedOutsideScope && wouldLead.ID != topo.firstAlive(p.Target())
 	needsOtherLeader := isLedByDemoted || prefersDemoted(topo, list) || givesLeaderBack || cannotBeElected
 	if !needsOtherLeader || topo.namesUnregistered(list) {
 		return list

@@ -20,8 +20,8 @@ type layout struct {
 	logdirs.Broker
 	owner *brokerModel
 	use   diskUse
-	// choosesDirs is false if the broker has only one place for replicas. The field Replicas then lists only new
-	// replicas.
+	// choosesDirs is set if the broker runs, and has several log dirs or a draining one. Only then can a replica
+	// need another log dir, so only then does Broker.Replicas list the existing replicas besides the new ones.
 	choosesDirs bool
 	// present has the content of each log dir before the plan, indexed like Dirs.
 	present []dirContent
@@ -89,8 +89,8 @@ func newLayout(c *clusterModel, b *brokerModel, use diskUse) *layout {
 	return l
 }
 
-// addReportedSizes adds the space that is in use now. The broker's figures replace the declared capacity and the
-// sum of the replicas, since they include other data.
+// addReportedSizes adds the space that is in use now to each Dir.Used. If the broker reports a log dir's sizes, they
+// replace the declared capacity and the sum of the replicas. The reported sizes also cover data that is not Kafka's.
 func (l *layout) addReportedSizes() {
 	for i, reported := range l.owner.LogDirs {
 		if d := l.Dirs[i]; reported.Usable.Known {
@@ -126,7 +126,7 @@ func (l *layout) dir(path string) *logdirs.Dir {
 	return nil
 }
 
-// addReplica adds a replica that a broker has now. Copies in flight count as complete.
+// addReplica adds a replica that a broker has now. One that is still being copied has its full size after the plan.
 func addReplica(c *clusterModel, l *layout, t *topicModel, p *state.Partition) {
 	id := l.owner.ID
 	dir := l.dirOf(p)
@@ -146,6 +146,7 @@ func addReplica(c *clusterModel, l *layout, t *topicModel, p *state.Partition) {
 			dir.Used -= size
 		}
 	case !staysOnBroker(t, p, id):
+		// The replica is gone after the plan, but takes its space until its move ends.
 		dir.Used -= size
 		dir.Leaving += size
 		if l.gainsSpaceFrom(t.assignment(p.ID)) {
@@ -163,12 +164,15 @@ func addStayingReplica(c *clusterModel, l *layout, t *topicModel, p *state.Parti
 	future := l.dir(p.Future[id].Path)
 	switch {
 	case future != nil: // The replica is already moving to another log dir.
-		left := max(0, size-p.Future[id].Bytes)
+		// The old log dir holds the whole replica until the move ends, and none of it after the plan.
 		dir.Used -= size
 		dir.Leaving += size
-		l.before(future).used += size - left
-		future.Used += left
-		move := l.move(tp, dir, future, state.Size{Bytes: left, Known: p.Size.Known})
+		// The new log dir already holds the copied part, and grows by the rest.
+		leftToCopy := max(0, size-p.Future[id].Bytes)
+		copied := size - leftToCopy
+		l.before(future).used += copied
+		future.Used += leftToCopy
+		move := l.move(tp, dir, future, state.Size{Bytes: leftToCopy, Known: p.Size.Known})
 		move.InFlight = true
 		l.inFlight = append(l.inFlight, move)
 	case dir.Drains && t.isOnExcludeList(c.config):
@@ -184,6 +188,7 @@ func addStayingReplica(c *clusterModel, l *layout, t *topicModel, p *state.Parti
 // remove replicas.
 func staysOnBroker(t *topicModel, p *state.Partition, id state.BrokerID) bool {
 	if slices.Contains(p.Removing, id) {
+		// A move in flight is removing the replica. It stays only if the plan replaces that move with one that keeps it.
 		a := t.assignment(p.ID)
 		if a == nil {
 			return false
@@ -197,7 +202,7 @@ func staysOnBroker(t *topicModel, p *state.Partition, id state.BrokerID) bool {
 }
 
 // gainsSpaceFrom reports whether copies can use the space of a replica that an assignment takes off the broker.
-// They cannot if Kafka chooses their log dirs. The assignment can be nil.
+// They cannot if Kafka chooses their log dirs, since they may land in another one. The assignment can be nil.
 func (l *layout) gainsSpaceFrom(a *plans.Assignment) bool {
 	kafkaChoosesDirs := l.Fixed
 	if a == nil || kafkaChoosesDirs {
@@ -206,8 +211,8 @@ func (l *layout) gainsSpaceFrom(a *plans.Assignment) bool {
 	return slices.Contains(a.StartsFrom(), l.owner.ID) && !slices.Contains(a.After, l.owner.ID)
 }
 
-// addArrivals adds the new replicas of an assignment to the layouts. Kafka chooses the log dirs of a new
-// partition, unless the broker has a log dir that must be avoided.
+// addArrivals adds the new replicas of an assignment to the layouts. It skips those of a new partition, whose log
+// dirs Kafka can choose, unless the broker has a log dir that must be avoided.
 func addArrivals(c *clusterModel, layouts []*layout, t *topicModel, a *plans.Assignment) {
 	tp := state.TopicPartition{Topic: t.name, Partition: a.Partition}
 	for _, id := range state.Without(a.After, a.Before) {
@@ -220,7 +225,8 @@ func addArrivals(c *clusterModel, layouts []*layout, t *topicModel, a *plans.Ass
 			continue
 		}
 		if !l.hasOpenDir() {
-			// Kafka stops a broker whose last log dir has failed. Apply delays only the copies to that broker.
+			// The copy would fit nowhere, and that would refuse the whole plan for lack of space. So it is not counted.
+			// If all log dirs have failed, Kafka stops the broker, and apply holds back only the copies to it.
 			continue
 		}
 		replica := &logdirs.Replica{TopicPartition: tp, Movable: true}

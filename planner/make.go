@@ -47,6 +47,7 @@ func finalAttempt(d *config.Desired, s *state.Snapshot, o Options) attempt {
 			break
 		}
 		o.Scope.Unmoved = unmovable.names()
+		// The configuration's errors about moving these topics would fail the next attempt too, so drop them.
 		o.ConfigDiagnostics = slices.DeleteFunc(slices.Clone(o.ConfigDiagnostics), unmovable.explains)
 		a = makeOrPostpone(d, s, o)
 	}
@@ -84,7 +85,7 @@ func runStages(d *config.Desired, s *state.Snapshot, o Options, postponed postpo
 	findOverflow(c, topics)
 	a := attempt{plan: p, cluster: c, topics: topics, postponed: postponed}
 	if !checkCluster(c, r) || !checkSites(c, topics, r) {
-		a.refusal = new(r.list[0])
+		a.refusal = new(r.list[0]) // The list has only the errors of the check that failed.
 		finish(p, d, o, r)
 		return a
 	}
@@ -121,7 +122,7 @@ func runStages(d *config.Desired, s *state.Snapshot, o Options, postponed postpo
 
 // planTopics chooses brokers, leaders and log dirs, and adds the changes of the topics to the plan. Placement knows
 // only whether the copies fit in the end. But each copy needs its disk space when it starts. If no order of the moves
-// achieves that, placement runs again without the blocked moves.
+// gives every copy that space, placement runs again without the blocked moves.
 func planTopics(
 	c *clusterModel, topics []*topicModel, p *plans.Plan, o Options, r *diagnostics,
 ) (*placement.Solution, *diskPlan) {
@@ -138,7 +139,7 @@ func planTopics(
 		if tries < maxTries {
 			if leftOutMoves := disks.leaveOutBlocked(c, topics); leftOutMoves {
 				for _, t := range topics {
-					t.after, t.change = nil, nil
+					t.after, t.change = nil, nil // Discard the result of this try.
 				}
 				continue
 			}
@@ -233,8 +234,7 @@ func checkCompletePlan(
 type Options struct {
 	// Tool names the program and its version, such as "ballast 0.1.0".
 	Tool string
-	// Journal is the declared journal. Only the function Errored uses it, because it gets no
-	// configuration.
+	// Journal is the declared journal, for the function Errored, which gets no configuration to read it from.
 	Journal config.Journal
 	// Scope is what the plan can change.
 	Scope plans.Scope

@@ -24,7 +24,7 @@ type overfilledDir struct {
 	copies []*logdirs.Replica
 }
 
-// overfilled returns the log dirs that the plan's copies take below state.MinFree, whether or not they can wait.
+// overfilled returns the log dirs that the plan's copies take below state.MinFree. Urgent copies count too.
 func (d *diskPlan) overfilled() (dirs []overfilledDir) {
 	for _, l := range d.layouts {
 		for _, dir := range lists.Filter(l.Dirs, l.Overfills) {
@@ -86,7 +86,7 @@ func (d overfilledDir) describe() string {
 		disk, d.percentUsed(), phrase.Bytes(max(0, d.FreeAfterPlan())), state.MinFreePercent)
 }
 
-// causesThatCanWait returns the addresses of the declarations that cause a move's copies, without the urgent copies.
+// causesThatCanWait returns, for each copy of a move that is not urgent, the address of the declaration causing it.
 // A copy is urgent if it replaces an offline replica, restores writes, or relieves a disk that is about to fill.
 // The result is nil if the move needs no space.
 func causesThatCanWait(c *clusterModel, m *move) []plans.Address {
@@ -102,6 +102,7 @@ func causesThatCanWait(c *clusterModel, m *move) []plans.Address {
 	if m.Space() == 0 || onlyRepairs || isOtherEmergency {
 		return nil
 	}
+	// A copy that replaces an offline replica is charged to that replica's broker.
 	repairCauses := lists.Map(removedOffline, plans.BrokerAddress)
 	return slices.DeleteFunc(a.ChargedTo(m.topic.name), func(cause plans.Address) bool {
 		return slices.Contains(repairCauses, cause)

@@ -33,7 +33,8 @@ func repairOf(c *clusterModel, t *topicModel, p *state.Partition) *schedule.Need
 		b := c.broker(id)
 		return (b.drains && !b.Alive) || b.replacesFailed(p)
 	}
-	if len(p.ISR) == len(p.Replicas) || !slices.ContainsFunc(p.Target(), isGone) {
+	isFullyInSync := len(p.ISR) == len(p.Replicas)
+	if isFullyInSync || !slices.ContainsFunc(p.Target(), isGone) {
 		return nil
 	}
 	online, onlineAfterRepair := c.countOnline(p, p.Target()), len(p.Target())
@@ -50,16 +51,17 @@ func awaitSpace(t *topicModel, unrepaired []int32) {
 	}
 }
 
-// spaceNeededSoon returns the free bytes that a broker needs at once, or 0. If a disk may fill before a large copy
-// ends, it needs space for the writes during that copy, and at least its reserve.
+// spaceNeededSoon returns how many bytes must be free on a broker whose disk may fill before a large copy ends. That
+// is enough for the writes during the copy, and at least the disk's reserve. It returns 0 if the disk does not fill
+// that soon, or has that much free.
 func spaceNeededSoon(c *clusterModel, id state.BrokerID) int64 {
 	const largeCopyDuration = 2 * time.Hour
 	d := c.forecast().Broker(id)
 	if left, fills := d.FullIn(); !fills || left > runMargin*largeCopyDuration {
 		return 0
 	}
-	mostToClear := d.Capacity / 4
-	duringCopy := min(d.WrittenIn(largeCopyDuration), mostToClear)
+	maxNeeded := d.Capacity / 4 // Even a very high write rate asks for no more than this.
+	duringCopy := min(d.WrittenIn(largeCopyDuration), maxNeeded)
 	needed := max(state.DiskReserve(d.Capacity), duringCopy)
 	if free := d.Capacity - d.Planned; needed > free {
 		return needed

@@ -25,7 +25,7 @@ func isLost(topo *topology, p *state.Partition) bool {
 
 // withoutSurplusOffline removes offline replicas from a list that is longer than rf. A replica is offline if its broker
 // does not run, or its disk has failed. With rf = 2 and broker 2 down, [1 2 3] becomes [1 3]. If placement chose
-// instead, a rack rule could keep broker 2, and Kafka would not end that move before the broker is back.
+// the replica to remove, a rack rule could keep broker 2. Kafka would not end that move before the broker is back.
 //
 // Replicas in the fullest site and rack go first. Two kinds of brokers stay in the list: those for which isAwaited
 // returns true, and draining ones, which placement removes anyway. So the result can still be longer than rf.
@@ -54,7 +54,8 @@ func withoutSurplusOffline(
 // move: there is nothing to copy from, and the disk can come back.
 func awaitsFailedDisk(topo *topology, p *state.Partition) bool {
 	// A replica that is offline although its broker runs is on a failed disk.
-	if len(topo.alive(p.Offline)) == 0 {
+	hasReplicaOnFailedDisk := len(topo.alive(p.Offline)) > 0
+	if !hasReplicaOnFailedDisk {
 		return false
 	}
 	return !topo.broker(p.Leader).Alive || topo.countOnline(p, p.Target()) == 0

@@ -27,8 +27,8 @@ func place(c *clusterModel, topics []*topicModel) (*placement.Solution, *plans.B
 	for _, t := range topics {
 		t.after = unmovedReplicas(c.topology, t)
 	}
-	// The first apply creates the journal topic, and that must not upset a balanced cluster. So the journal is
-	// placed alone first, and joins the other topics only if it has to move.
+	// The first apply creates the journal topic. Its replicas must not make the next plan move other topics to even
+	// out the load. So the journal is placed alone first, and is placed with the other topics only if it has to move.
 	if i := slices.IndexFunc(topics, func(t *topicModel) bool { return t.isJournal && t.planned() }); i >= 0 {
 		alone := *problem
 		alone.Balance = nil

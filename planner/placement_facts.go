@@ -41,7 +41,7 @@ func placementFacts(
 	for _, l := range withChoiceOfDirs(layouts) {
 		facts.Brokers[l.owner.index].LogDirs = logDirFacts(c, l, p)
 	}
-	var someTopicEvens, someTopicIsRestricted bool
+	var someTopicEvensReplicas, someTopicExcludesBrokers bool
 	for _, t := range topics {
 		for _, at := range t.noSpace {
 			facts.Brokers[at].LacksSpaceFor = append(facts.Brokers[at].LacksSpaceFor, t.name)
@@ -51,14 +51,14 @@ func placementFacts(
 		}
 		facts.Topics = append(facts.Topics, topicFacts(c, t))
 		if t.rules.EvenReplicas {
-			someTopicEvens = someTopicEvens || !t.rules.Passive
+			someTopicEvensReplicas = someTopicEvensReplicas || !t.rules.Passive
 			facts.CopiesByCount = facts.CopiesByCount || hasCopies(t)
 		}
 		if len(t.rules.Eligible) < len(eligible) {
-			someTopicIsRestricted = true
+			someTopicExcludesBrokers = true
 		}
 	}
-	facts.EvensReplicaCounts = someTopicEvens && !someTopicIsRestricted
+	facts.EvensReplicaCounts = someTopicEvensReplicas && !someTopicExcludesBrokers
 	required := requiredByDomain(c.topology, topics)
 	for d := range c.namedDomains {
 		members := c.ids(c.brokersWhere(func(b *brokerModel) bool { return c.isIn(b, d) }))
@@ -231,7 +231,7 @@ func laggingLeaders(topo *topology, t *topicModel) (waiting findings.Waiting) {
 	for i := range t.livePartitions() {
 		p := &t.live.Partitions[i]
 		id := declaredLeader(topo, t, i)
-		isPassedOver := id != t.after[i][0]
+		isPassedOver := id != t.after[i][0] // The plan makes another replica the preferred leader.
 		if isPassedOver && topo.broker(id).ReplicaState(p) == state.Lagging {
 			waiting.Partitions = append(waiting.Partitions, state.TopicPartition{Topic: t.name, Partition: p.ID})
 			waiting.Brokers = state.Union(waiting.Brokers, id)
@@ -262,7 +262,8 @@ func requiredByDomain(topo *topology, topics []*topicModel) []int {
 		}
 		rules := placement.Topic{RackSpread: t.rules.RackSpread, PerRack: t.rules.PerRack}
 		if rules.RackSpread == placement.SpreadDistinct {
-			// An even spread allows the same placements as a distinct one, but also has a minimum for each rack.
+			// The bounds of a distinct spread have no minimum to count. Those of an even spread have one, and allow
+			// the same placements.
 			rules.RackSpread = placement.SpreadEven
 		}
 		unpinned := len(t.after) - len(t.want.Replicas.Pin)

@@ -239,16 +239,16 @@ func (in *topicInput) pinMustWait(id int32, pin []state.BrokerID) bool {
 func (in *topicInput) ownBounds(p *placement.Partition, id int32, pinned bool) []placement.Bound {
 	topo := in.cluster.topology
 	followsRules := in.topic.choosesBrokers(id)
-	hasUnknownRack := followsRules && !pinned && slices.ContainsFunc(p.Replicas, in.lacksRackOf)
+	rulesNeedUnknownRack := followsRules && !pinned && slices.ContainsFunc(p.Replicas, in.lacksRackOf)
 	exists := p.Replicas != nil
 	// A drain, for example, can move a partition although this plan does not apply the topic's rules to it.
 	movesForOtherReason := exists && !followsRules && !p.Frozen
 	switch {
 	case p.Frozen && !p.Movable: // A partition that cannot move needs no bounds.
 		return nil
-	case in.constraint != nil && !in.declaresRacks():
+	case in.constraint != nil && !in.declaresRacks(): // A declared rack rule wins over the vendor's constraint.
 		return in.constraint.bounds(topo, p.Replicas, p.RF)
-	case in.keepsRacks(), hasUnknownRack:
+	case in.keepsRacks(), rulesNeedUnknownRack:
 		return keptBounds(topo, p, topo.eligibleFor(p, &in.rules))
 	case movesForOtherReason && in.rules.RackSpread != placement.SpreadNone:
 		return in.relaxedBounds(p)
@@ -308,8 +308,8 @@ func (in *topicInput) keepsRacks() bool {
 func (in *topicInput) existing(live *state.Partition, pinned bool) placement.Partition {
 	c := in.cluster
 	p := in.startingPoint(live, pinned)
-	lacksRack := slices.ContainsFunc(p.Replicas, in.lacksRackOf) && !in.overrulesUnknownRack(live, &p)
-	isBlocked := !pinned && (lacksRack || slices.ContainsFunc(p.Replicas, in.staysCordoned))
+	waitsForUnknownRack := slices.ContainsFunc(p.Replicas, in.lacksRackOf) && !in.overrulesUnknownRack(live, &p)
+	isBlocked := !pinned && (waitsForUnknownRack || slices.ContainsFunc(p.Replicas, in.staysCordoned))
 	var canChange bool
 	if in.topic.choosesOrder() || in.topic.choosesBrokers(live.ID) {
 		canChange = !isBlocked
@@ -345,9 +345,12 @@ func (in *topicInput) startingPoint(live *state.Partition, pinned bool) placemen
 	replicas := withOrderedSuccessors(c.topology, in.topic, live, live.Target())
 	rf := len(replicas)
 	repair := repairOf(c, in.topic, live)
-	// An urgent partition does not wait for a restarting broker. Only such a broker can be both down and eligible.
+	// An urgent partition does not wait for a restarting broker.
 	isUrgent := in.duringRestart && (pinned || repair != nil || in.topic.urgent[live.ID])
-	isAwaited := func(b *brokerModel) bool { return !isUrgent && !b.Alive && in.rules.IsEligible(b.index) }
+	isAwaited := func(b *brokerModel) bool {
+		isEligibleAfterRestart := !b.Alive && in.rules.IsEligible(b.index) // No other broker that is down is eligible.
+		return !isUrgent && isEligibleAfterRestart
+	}
 	getsDeclaredFactor := in.want.ReplicationFactor > 0 && !pinned && in.topic.changesFactor(live.ID)
 	if getsDeclaredFactor {
 		rf = in.want.ReplicationFactor
@@ -363,8 +366,8 @@ func (in *topicInput) startingPoint(live *state.Partition, pinned bool) placemen
 			p.Lost = append(p.Lost, at)
 		}
 	}
-	// An offline replica that was just dropped must not be added again. It would be the same replica on the same
-	// failed disk.
+	// Placement must not add an offline replica again that withoutSurplusOffline has removed above. It would be the
+	// same replica on the same failed disk.
 	for _, id := range state.Without(live.Offline, replicas) {
 		if slices.Contains(live.Target(), id) {
 			p.Lost = append(p.Lost, c.broker(id).index)

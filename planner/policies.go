@@ -12,8 +12,9 @@ import (
 // configuration. It returns their diagnostics. Make already evaluates the policies for its own plan.
 func CheckPolicies(d *config.Desired, p *plans.Plan, s *state.Snapshot) []diag.Diagnostic {
 	c := newClusterModel(d, s)
-	// Make exempts undeclared topics from policies. A plan from another configuration gets no such exemption,
-	// because d may consist of nothing but policies. A plan is d's own only if d asks for all of its changes.
+	// Like Make, skip the updates of topics that d does not declare, but only if the plan was made from d. Otherwise d
+	// may consist of nothing but policies, and every update would be skipped. The digest alone does not prove where
+	// the plan comes from, so d must also ask for all of its changes.
 	isOwnPlan := p.Config.Digest == d.Digest && Undeclared(d, p) == ""
 	var topics []*topicModel
 	isChanged := map[string]bool{}

@@ -33,7 +33,8 @@ func addPolicyFailures(c *clusterModel, topics []*topicModel, p *plans.Plan, aft
 }
 
 // isSubjectToPolicies reports whether policies check a topic. They check every declared topic in the scope. They check
-// other declared topics and absent topics only if the plan changes them. They skip topics with errors.
+// other declared topics and absent topics only if the plan changes them. A declared topic also changes if it inherits
+// a new broker default. They skip topics with errors.
 func isSubjectToPolicies(c *clusterModel, t *topicModel, p *plans.Plan) bool {
 	isDeclaredInScope := t.role == roleDeclared
 	hasBlock := c.config.Topic(t.name) != nil

@@ -18,7 +18,7 @@ import (
 type postponement struct {
 	// addresses has the causes of the copies that can wait, and what depends on them. It is sorted.
 	addresses []plans.Address
-	// refusal is the error of the plan that includes them.
+	// refusal is the error about disk space that the plan gets if it leaves out nothing.
 	refusal diag.Diagnostic
 }
 
@@ -103,6 +103,7 @@ func (w postponement) report(p *plans.Plan, requested plans.Scope, r *diagnostic
 	}
 	const reason = "it must wait for more disk space"
 	for _, address := range w.addresses {
+		// p.Scope is still the narrowed scope, so these are the requested keys that were postponed.
 		keys := lists.Filter(requested.KeysOf(address), func(k plans.Key) bool { return !p.Scope.HasKey(k) })
 		if len(keys) == 0 {
 			keys = []plans.Key{{Address: address}}

@@ -94,7 +94,7 @@ func checkConfigConflicts(c *clusterModel, t *topicModel) {
 	}
 }
 
-// runsKafka4 reports whether the cluster runs Kafka 4 or later, which shows in the lack of all topic configs that
+// runsKafka4 reports whether the cluster runs Kafka 4 or later. It does if it has none of the topic configs that
 // Kafka 4 removed. Without the complete list of keys, the release is unknown, and the result is false.
 func runsKafka4(s *state.Snapshot) bool {
 	return s.TopicConfigKeys != nil && !slices.ContainsFunc(s.TopicConfigKeys, topicconfig.IsRemovedKey)
@@ -115,7 +115,7 @@ func checkCollisions(c *clusterModel, topics []*topicModel) {
 	if !slices.ContainsFunc(topics, isNew) {
 		return
 	}
-	existing := map[string]string{}
+	existing := map[string]string{} // It maps "a_b" to the name of an existing topic, such as "a.b".
 	for i := range c.snapshot.Topics {
 		name := c.snapshot.Topics[i].Name
 		existing[strings.ReplaceAll(name, ".", "_")] = name

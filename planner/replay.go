@@ -19,7 +19,8 @@ type replay struct {
 	configs  configResolver
 	// changed has a copy of each topic that a step has changed, and nil for a deleted topic.
 	changed map[string]*state.Topic
-	// beforeDemotion has each demoted partition's list before the demotion. A later move can have that list as Before.
+	// beforeDemotion has each demoted partition's list before the demotion. A later step can still have that list as
+	// its Move.Before, so the method apply accepts it as well as the present list.
 	beforeDemotion map[state.TopicPartition][]state.BrokerID
 }
 

@@ -38,8 +38,8 @@ func checkSteps(replayed *replay, steps []plans.Step) (violations []violation) {
 			}
 		}
 	}
-	// If a later step restores min ISR, the steps are in the wrong order. If the partition stays below min ISR, the
-	// configuration has asked for that.
+	// A drop below min ISR is a violation only if a later step ends it, since the steps are then in the wrong order.
+	// If the partition stays below min ISR, the configuration has asked for that.
 	for _, d := range belowMinISR {
 		isRestoredLater := replayed.isrSizes(d.step.Topic).meetsMinISR(d.partition)
 		if isRestoredLater {

@@ -111,8 +111,9 @@ func needsBroker(topo *topology, t *topicModel, p *state.Partition, b *brokerMod
 	isInShorterList := isInNew && len(after) < len(before)
 	switch {
 	case t.rules.Partitions[p.ID].Urgent:
-		// The copies of an urgent partition go to live brokers. So it waits only if it has no copies.
-		return isInShorterList && state.CountWithout(after, before) == 0
+		// An urgent partition that adds replicas goes ahead, because its copies go to live brokers.
+		addsNoReplica := state.CountWithout(after, before) == 0
+		return isInShorterList && addsNoReplica
 	case getsCopy, isInShorterList:
 		return true
 	case isInOld && !topo.broker(p.Leader).Alive:
@@ -123,10 +124,10 @@ func needsBroker(topo *topology, t *topicModel, p *state.Partition, b *brokerMod
 		return false
 	}
 	if isInOld {
-		// The broker could be in any rack, so no rack can safely gain or lose a replica.
+		// The broker could be in any rack, so the change waits if any rack or site would gain or lose a replica.
 		return !slices.Equal(topo.countByDomain(topo.indexes(before)), topo.countByDomain(topo.indexes(after)))
 	}
-	// The broker's unknown rack may be the one that the new list lacks.
+	// If the new list spans too few racks, the change waits: the broker may be in a rack that the list lacks.
 	return t.rules.RackSpread != placement.SpreadPerRack && costsRack(topo, before, after)
 }
 

@@ -106,7 +106,8 @@ func suggestTarget(d *config.Desired, declared []plans.Address, target string) s
 		known = append(known, string(address))
 	}
 	known = lists.SortedUnique(known)
-	for _, prefix := range slices.Backward(plans.TargetPrefixes()) { // "topic." sorts last, and is tried first.
+	// Go backward, to try the most likely prefix first: "topic." sorts last.
+	for _, prefix := range slices.Backward(plans.TargetPrefixes()) {
 		globs, err := d.ExpandTargets([]string{prefix + target})
 		if err == nil && len(addressesMatching(declared, globs)) > 0 {
 			return "Did you mean " + phrase.ShellWord(prefix+target) + "? "

@@ -15,6 +15,7 @@ import (
 // topicKeys says which settings of an existing topic a plan can change, if its scope is limited to keys.
 // topicModel.keys is nil if there is no such limit.
 type topicKeys struct {
+	// configs has the names of the configs in the scope.
 	configs map[string]bool
 	// factor has the partitions that get the declared replication factor.
 	factor map[int32]bool

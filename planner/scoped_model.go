@@ -23,11 +23,11 @@ func newScopedModel(d *config.Desired, s *state.Snapshot, scope plans.Scope) (*c
 	topics := selectTopics(c.config, s)
 	for _, t := range topics {
 		t.unmoved = scope.IsUnmoved(t.name)
-		// An unmoved topic leaves the scope as a whole, because its other settings can depend on its moves. A merge
-		// keeps the topic, since it checks each setting separately.
+		// If a topic cannot move, the plan skips all of its settings. A higher min ISR, for example, can need the new
+		// replicas. Only a merge still plans the other settings, since it checks each of them separately.
 		isMerge := scope.ByKeys
-		leavesScope := t.unmoved && !isMerge
-		if !scope.Has(plans.TopicAddress(t.name)) || leavesScope {
+		skipsAllSettings := t.unmoved && !isMerge
+		if !scope.Has(plans.TopicAddress(t.name)) || skipsAllSettings {
 			excludeFromScope(c, t)
 		}
 		limitToKeys(scope, t)
@@ -72,7 +72,7 @@ func excludeFromScope(c *clusterModel, t *topicModel) {
 		return
 	}
 	t.outOfScope = true
-	if len(t.errors) > 0 {
+	if len(t.errors) > 0 { // Errors outside of the scope must not fail the plan, so the topic only counts as load.
 		t.errors = nil
 		t.role = roleBroken
 		return

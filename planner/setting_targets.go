@@ -38,9 +38,9 @@ func settingsMatching(d *config.Desired, s *state.Snapshot, address, setting str
 	return lists.Filter(keys, func(k plans.Key) bool { return wildcard.Match(setting, k.Setting()) })
 }
 
-// settingsOf returns the keys of a topic's settings. They include the named config if Kafka has it, so that a target
-// still matches after its override was reset.
-func settingsOf(t *topicModel, named string) (keys []plans.Key) {
+// settingsOf returns the keys of a topic's attributes, and of its live and declared configs. If targetSetting is one of
+// Kafka's topic configs, its key is included too. A target then still matches after its override was reset.
+func settingsOf(t *topicModel, targetSetting string) (keys []plans.Key) {
 	for _, field := range plans.TopicAttributes {
 		keys = append(keys, plans.TopicKey(t.name, field, ""))
 	}
@@ -48,8 +48,8 @@ func settingsOf(t *topicModel, named string) (keys []plans.Key) {
 	if t.want != nil {
 		configs = slices.AppendSeq(configs, maps.Keys(t.want.Config))
 	}
-	if _, isKnown := topicconfig.KnownKey(named); isKnown {
-		configs = append(configs, named)
+	if _, isKnown := topicconfig.KnownKey(targetSetting); isKnown {
+		configs = append(configs, targetSetting)
 	}
 	for _, name := range configs {
 		keys = append(keys, plans.TopicKey(t.name, plans.FieldConfig, name))

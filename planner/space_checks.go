@@ -29,7 +29,7 @@ type diskPlan struct {
 // DiskTurn. A broker is tight if it lacks the space to start all of its copies at once.
 func orderForSpace(c *clusterModel, topics []*topicModel, layouts []*layout) *diskPlan {
 	disks := &diskPlan{layouts: layouts, moves: map[*plans.Assignment]*logdirs.Move{}}
-	copies := map[state.TopicPartition][]logdirs.Copy{}
+	copies := map[state.TopicPartition][]logdirs.Copy{} // It has only the copies that arrive on tight brokers.
 	isTight := lists.Map(layouts, (*layout).IsTight)
 	for i, l := range layouts {
 		for _, r := range l.Replicas {
@@ -45,6 +45,7 @@ func orderForSpace(c *clusterModel, topics []*topicModel, layouts []*layout) *di
 	var moves []*move
 	for _, m := range scheduledMoves(c, topics) {
 		m.Disks = &logdirs.Move{Size: m.Space(), Urgency: int(m.Urgency()), Copies: copies[m.partition()]}
+		// Record where the move frees space on tight brokers, since other copies can use that space afterwards.
 		for _, from := range m.From {
 			l := layouts[from]
 			dir := l.dirOf(&m.topic.live.Partitions[m.assignment.Partition])
@@ -66,8 +67,9 @@ func orderForSpace(c *clusterModel, topics []*topicModel, layouts []*layout) *di
 }
 
 // leaveOutBlocked marks the moves that the next placement must do without, and reports whether it marked any. Only
-// repairs and the balance can be done in part. So it marks their blocked moves, and also the balance's moves that
-// overfill a log dir. The mark for a balancing move is an entry in topicModel.unbalanced.
+// repairs and the balance can be done in part:
+//   - A move for the balance that never fits, or that overfills a log dir, goes into topicModel.unbalanced.
+//   - A repair that never fits goes into topicModel.awaitsSpace, unless the partition is pinned.
 func (d *diskPlan) leaveOutBlocked(c *clusterModel, topics []*topicModel) (marked bool) {
 	copiesForBalance := func(t *topicModel, partition int32) bool { return t.balanced[partition].Copies > 0 }
 	for _, dir := range d.overfilled() {

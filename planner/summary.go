@@ -51,8 +51,10 @@ func optimality(
 	minLeaderMoves := solution.LeaderMovesBound
 	for i := range changes {
 		for _, a := range changes[i].Assignments {
+			// A broker with leaders = false must give up the lead even if it keeps its replica. Placement's minimum
+			// does not count that.
 			if c.broker(a.LeaderBefore).demoted && slices.Contains(a.After, a.LeaderBefore) {
-				minLeaderMoves++ // Placement's minimum counts only the leaders whose replica leaves.
+				minLeaderMoves++
 			}
 		}
 	}

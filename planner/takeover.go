@@ -108,8 +108,9 @@ func (c *clusterModel) runningMove(t *topicModel, p *state.Partition) plans.Runn
 	}
 }
 
-// withInheritedCopies returns a snapshot in which inherited copies count as being added, instead of lagging. A move
-// inherits the copies of an earlier move that it has replaced, and Kafka shows them as old replicas.
+// withInheritedCopies returns a snapshot in which inherited copies count as being added, instead of lagging. For
+// example, a move that still copies to broker 4 is replaced by a move to brokers 4 and 5. The new move inherits the
+// copy on broker 4, but Kafka shows only broker 5 as being added.
 // The function considers only the copies that are in the target of a running move.
 func withInheritedCopies(s *state.Snapshot, inherited map[state.TopicPartition][]state.BrokerID) *state.Snapshot {
 	kept := map[state.TopicPartition][]state.BrokerID{}
@@ -145,7 +146,8 @@ func revertsDrain(c *clusterModel, t *topicModel, p *state.Partition) bool {
 		if !slices.Contains(p.Removing, id) {
 			continue
 		}
-		// drain = false can stay in the files for good. Only a merge or a changing cordon shows that a drain ends now.
+		// drain = false may be an old line that has nothing to do with this move. It calls off a drain only if a merge
+		// has just added it, or if this plan changes the broker's cordon.
 		planChangesCordon := b.cordons != nil
 		endsDrain := c.config.DeclaredBroker(id).Undrain && (isMerge || planChangesCordon)
 		canReturn := endsDrain && c.allows(t.want, b)
@@ -175,9 +177,9 @@ func withoutRevertedDrain(c *clusterModel, t *topicModel, p *state.Partition) *s
 func markOwnCordons(c *clusterModel, p *plans.Plan) {
 	for i := range p.Brokers {
 		row, b := &p.Brokers[i], &c.brokers[i]
-		// The configs of a broker can be unknown, for instance while it is down.
 		_, supportsCordon := b.Config[state.CordonConfig]
-		row.KeepsCordon = c.declared.DeclaredBroker(b.ID).Drain && (supportsCordon || b.Config == nil)
+		maySupportCordon := supportsCordon || b.Config == nil // The configs are unknown while it is down, for instance.
+		row.KeepsCordon = c.declared.DeclaredBroker(b.ID).Drain && maySupportCordon
 		// A cordon that this plan sets counts too. A run can postpone its demotions and set the cordon first. The run
 		// that resumes the plan must then lift that cordon.
 		mayBeCordoned := b.Cordoned || row.Cordons != nil

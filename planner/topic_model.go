@@ -29,7 +29,7 @@ type topicModel struct {
 	isJournal bool
 	// outOfScope is set if the topic's declaration is outside of the scope.
 	outOfScope bool
-	// unmoved is set if plans.Scope.Unmoved lists the topic, so that its replicas stay where they are.
+	// unmoved is set if the topic cannot move, so the plan leaves its replicas where they are (plans.Scope.Unmoved).
 	unmoved bool
 	// hasObservers means that the topic has Confluent's observers. The plan then changes none of its replica lists.
 	hasObservers bool
@@ -332,8 +332,8 @@ func (t *topicModel) choosesLeaders() bool {
 func pinWaits(topo *topology, t *topicModel, partition int32) bool {
 	live := t.livePartitions()
 	pin := t.want.Replicas.Pin[partition]
-	isMet := int(partition) < len(live) && state.SameSet(live[partition].Target(), pin)
-	return isMet && slices.ContainsFunc(pin, func(id state.BrokerID) bool { return topo.broker(id).isDown() })
+	isOnPinnedBrokers := int(partition) < len(live) && state.SameSet(live[partition].Target(), pin)
+	return isOnPinnedBrokers && slices.ContainsFunc(pin, func(id state.BrokerID) bool { return topo.broker(id).isDown() })
 }
 
 // partitionsWhere returns the partitions that the topic has after the plan, and for which a condition holds.

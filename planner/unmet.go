@@ -12,6 +12,10 @@ import (
 )
 
 // This file says which declarations in the scope are still not true after the plan, and why.
+//
+// A merge applies only what its commits changed. Each of those changes stays pending as long as the plan has an entry
+// for it that is not plans.Exempt, and later runs plan it again. So a merge also gets plans.Temporary entries for
+// partitions that may need another change later, for instance once a broker is back. They do not count as drift.
 
 // unmetKeys returns the plan's Unmet entries. The plan must have all its edits.
 func unmetKeys(c *clusterModel, topics []*topicModel, p *plans.Plan) (unmet []plans.Unmet) {
@@ -128,6 +132,7 @@ func unmetOfTopic(c *clusterModel, t *topicModel) (unmet []plans.Unmet) {
 	return unmet
 }
 
+// judgeFactor says why a partition does not get the declared replication factor. A pin overrides that factor.
 func judgeFactor(c *clusterModel, t *topicModel, p *state.Partition) hindrance {
 	factor := t.want.ReplicationFactor
 	needsFactor := factor != 0 && t.changesFactor(p.ID) && !t.isPinned(p.ID)
@@ -137,38 +142,50 @@ func judgeFactor(c *clusterModel, t *topicModel, p *state.Partition) hindrance {
 	return hindrance{}
 }
 
+// judgeReplicas says why a partition does not follow its pin, or its topic's other rules for replicas.
 func judgeReplicas(c *clusterModel, t *topicModel, p *state.Partition) hindrance {
 	after, pin := t.after[p.ID], t.want.Replicas.Pin[p.ID]
 	isMerge := c.scope.ByKeys
 	isFrozen := t.rules.Partitions[p.ID].Frozen // The topic's rules must not change this replica list.
-	isDown := func(id state.BrokerID) bool { return !c.broker(id).Alive }
+	isStopped := func(id state.BrokerID) bool { return !c.broker(id).Alive }
 	switch {
-	case isFrozen && isMisplaced(c, t, p):
+	case isFrozen && !isReportedElsewhere(c, t, p) && isMisplaced(c, t, p):
 		return whyUnchanged(c, t, p)
-	// The rules can ask for more once all brokers are back. A merged change stays pending until then.
-	case isMerge && (isFrozen || slices.ContainsFunc(after, isDown)):
+	case isMerge && (isFrozen || slices.ContainsFunc(after, isStopped)):
+		// The replicas may still have to move, once the list can change and all its brokers run.
 		return hindrance{plans.Temporary, whyUnchanged(c, t, p).why}
 	case pin != nil && !slices.Equal(after, pin):
+		// Only the order differs, as in [2 1 3] for the pin [1 2 3]. A partition that stays on other brokers than
+		// its pin is frozen, and matches the first case.
 		return hindrance{plans.Temporary, "the pinned leader cannot lead now"}
 	}
 	return hindrance{}
 }
 
-// isMisplaced reports whether a partition that the plan cannot change is known to break a rule of its topic.
+// isReportedElsewhere reports whether the entry of a broker, a log dir or the replication factor already names a
+// partition. It is false for a pinned partition, because a pin that is not followed always needs its own entry.
+func isReportedElsewhere(c *clusterModel, t *topicModel, p *state.Partition) bool {
+	if t.isPinned(p.ID) {
+		return false
+	}
+	mustLeave := func(id state.BrokerID) bool { return c.broker(id).drains || c.broker(id).evicts(p) }
+	return slices.ContainsFunc(t.after[p.ID], mustLeave) || judgeFactor(c, t, p).exists()
+}
+
+// isMisplaced reports whether a partition that the plan cannot change is known to need other brokers.
 func isMisplaced(c *clusterModel, t *topicModel, p *state.Partition) bool {
 	after := t.after[p.ID]
 	anyBroker := func(holds func(*brokerModel) bool) bool {
 		return slices.ContainsFunc(after, func(id state.BrokerID) bool { return holds(c.broker(id)) })
 	}
-	mustBeLeft := func(b *brokerModel) bool { return b.drains || b.evicts(p) }
 	isForbidden := func(b *brokerModel) bool { return !b.hasUnknownRack() && !c.allows(t.want, b) }
 	pin := t.want.Replicas.Pin[p.ID]
 	switch {
 	case pin != nil:
 		return !state.SameSet(after, pin)
-	case anyBroker(mustBeLeft), judgeFactor(c, t, p).exists():
-		return false // Another entry already names the partition.
-	case t.waits(p.ID), anyBroker(isForbidden):
+	case t.waits(p.ID):
+		return true // Placement has put off a change of the partition.
+	case anyBroker(isForbidden):
 		return true
 	case anyBroker((*brokerModel).hasUnknownRack), t.awaitsRack:
 		return false // The rack rules cannot be checked while a rack is unknown.
@@ -178,10 +195,13 @@ func isMisplaced(c *clusterModel, t *topicModel, p *state.Partition) bool {
 	return isBroken
 }
 
+// judgeLeader says why a partition's preferred leader, or the order of its followers, does not follow the topic's
+// leaders block yet.
 func judgeLeader(c *clusterModel, t *topicModel, p *state.Partition) hindrance {
-	// A merged change stays pending until all replicas could lead, even if the leader is as declared for now.
 	isMerge := c.scope.ByKeys
-	if isMerge || declaredLeader(c.topology, t, int(p.ID)) != t.after[p.ID][0] {
+	isOtherThanDeclared := func() bool { return t.after[p.ID][0] != declaredLeader(c.topology, t, int(p.ID)) }
+	// A merge checks even a leader that is as declared. A replica that cannot lead now may be the better choice later.
+	if isMerge || isOtherThanDeclared() {
 		if h := whyLeaderWaits(c, t, p); h.exists() {
 			return h
 		}
@@ -259,6 +279,7 @@ func unmetOfBroker(c *clusterModel, topics []*topicModel, plan *plans.Plan, bloc
 	return unmet
 }
 
+// judgeDrain says why a partition is still on a draining or dead broker when apply ends.
 func judgeDrain(c *clusterModel, b *brokerModel, t *topicModel, p *state.Partition) hindrance {
 	stays, isLeaving := slices.Contains(t.after[p.ID], b.ID), slices.Contains(p.Removing, b.ID)
 	applyAwaitsMove := t.planned() || c.ownsMove(t, p)
@@ -276,11 +297,13 @@ func judgeDrain(c *clusterModel, b *brokerModel, t *topicModel, p *state.Partiti
 	return hindrance{}
 }
 
-// isExcluded reports whether the unmanaged block keeps a topic on a broker that drains.
+// isExcluded reports whether the unmanaged block keeps a topic on a broker that drains. Unlike isOnExcludeList, it
+// goes by the topic's role, whichever setting has led to that role.
 func (t *topicModel) isExcluded() bool {
 	return len(t.errors) == 0 && (t.role == roleUnmanaged || t.role == roleLeavesDead)
 }
 
+// judgeDemotion says why a broker with leaders = false stays the preferred leader of a partition.
 func judgeDemotion(c *clusterModel, b *brokerModel, t *topicModel, p *state.Partition) hindrance {
 	switch after := t.after[p.ID]; {
 	case after[0] != b.ID: // Another broker is the preferred leader.
@@ -304,17 +327,17 @@ func judgeLastPlace(c *clusterModel, b *brokerModel, t *topicModel, p *state.Par
 	return judgeSuccessors(c, t, p)
 }
 
-// judgePromotion keeps a merged leaders = true pending while a broker restarts. Otherwise no later job would finish
-// giving the leaders back.
+// judgePromotion keeps a merged leaders = true pending while broker b cannot take over a partition that it follows.
+// Either one of the partition's brokers restarts, or b lags. Otherwise no later job would give b its leaders back.
 func judgePromotion(c *clusterModel, b *brokerModel, t *topicModel, p *state.Partition) hindrance {
 	after := t.after[p.ID]
-	restarting := slices.IndexFunc(after, func(id state.BrokerID) bool { return c.broker(id).isRestarting() })
+	restartingAt := slices.IndexFunc(after, func(id state.BrokerID) bool { return c.broker(id).isRestarting() })
 	isFollower := slices.Index(after, b.ID) > 0
 	switch {
 	case !isFollower:
 		return hindrance{}
-	case restarting >= 0:
-		return brokerDown(plans.Temporary, after[restarting])
+	case restartingAt >= 0:
+		return brokerDown(plans.Temporary, after[restartingAt])
 	case b.ReplicaState(p) == state.Lagging:
 		return hindrance{plans.Temporary, "its replicas are out of sync"}
 	}
@@ -342,6 +365,7 @@ func unmetOfLogDir(
 	hasFailed := b.LogDir(dir.Path) != nil && b.LogDir(dir.Path).Offline
 	const problem = "a log dir that should be empty still has replicas of %s"
 	return unmetPartitions(key, problem, topics, func(t *topicModel, p *state.Partition) hindrance {
+		// Kafka may not say which failed log dir held an offline replica. The replica then counts for each of them.
 		isInDir := b.LogDirOf(p) == dir.Path || (hasFailed && b.replacesFailed(p))
 		switch {
 		case !isInDir, changesLogDir[p], !staysOnBroker(t, p, b.ID):

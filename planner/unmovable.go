@@ -21,7 +21,7 @@ func (u unmovableTopics) addFrom(p *plans.Plan) (added bool) {
 	if !p.Errored {
 		return false
 	}
-	forBrokers := servesBrokers(p)
+	forBrokers := hasBrokerWork(p)
 	if !forBrokers && p.Balance == nil {
 		return false
 	}
@@ -40,11 +40,12 @@ func (u unmovableTopics) addFrom(p *plans.Plan) (added bool) {
 }
 
 // canPlanWithoutMoving reports whether the plan can be made again with a topic left where it is, instead of failing
-// with the topic's error. forBrokers is the result of servesBrokers.
+// with the topic's error. forBrokers is the result of hasBrokerWork.
 func canPlanWithoutMoving(scope plans.Scope, topicError diag.Diagnostic, forBrokers bool) bool {
 	topic := plans.Address(topicError.Address)
 	if isMerge := scope.ByKeys; isMerge {
-		// The topic's own moves may have caused the error. A merge must first try without them.
+		// If the merge itself asks to move the topic, that change may have caused the error. The error then stays, so
+		// that the merge can try again without that change.
 		hasOwnMoves := slices.ContainsFunc(scope.KeysOf(topic), plans.Key.CanMove)
 		return !hasOwnMoves
 	}
@@ -55,8 +56,8 @@ func canPlanWithoutMoving(scope plans.Scope, topicError diag.Diagnostic, forBrok
 	return forBrokers && isPlacementError(topicError)
 }
 
-// servesBrokers reports whether a broker block in the plan's scope asks for something that is not true yet.
-func servesBrokers(p *plans.Plan) bool {
+// hasBrokerWork reports whether a broker block in the plan's scope asks for something that is not true yet.
+func hasBrokerWork(p *plans.Plan) bool {
 	for address := range p.Work() {
 		if address.IsBroker() {
 			return true
@@ -73,10 +74,10 @@ func isPlacementError(d diag.Diagnostic) bool {
 	return strings.HasPrefix(d.Code, "infeasible_") || slices.Contains(others, d.Code)
 }
 
-// report adds the unmovable topics' errors to the final plan. In a merge they are warnings, because a review with an
-// error blocks its pull request.
+// report adds the unmovable topics' errors to the final plan. In a merge they are warnings, because an error would
+// block the pull request.
 func (u unmovableTopics) report(p *plans.Plan) {
-	// If a topic still has an error, its moves were not the cause. That error blocks the plan.
+	// A topic that fails even without its moves is not reported as unmovable. Its remaining error blocks the plan.
 	for _, d := range p.Diagnostics {
 		if name, isTopic := plans.Address(d.Address).Topic(); isTopic && d.Severity == diag.SeverityError {
 			delete(u, name)

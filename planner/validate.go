@@ -280,7 +280,8 @@ func checkMinISR(c *clusterModel, t *topicModel) {
 	}
 	minISR := c.configs.declaredMinISR(t)
 	_, declaresMinISR := t.want.Config[state.MinISRConfig]
-	// Without a declared value, the plan resets the topic's override. The inherited value can be higher than that.
+	// Without a declared value, the plan resets the topic's override. That can raise the min ISR, for example from an
+	// override of 1 to the cluster's default of 2.
 	inheritsMore := !declaresMinISR && t.live != nil && minISR > c.configs.minISR(t.live.Config)
 	isFactorUnknown := c.snapshot.NotOffered.Replicas && t.want.ReplicationFactor == 0
 	if isFactorUnknown {
@@ -391,7 +392,7 @@ func checkDeletion(c *clusterModel, t *topicModel) {
 				In:      "its block",
 				Declare: "allow_unknown_size = true",
 			})
-	case !held.Known && !offersNoSizes:
+	case !held.Known && !offersNoSizes: // The cluster offers sizes, but some could not be read.
 		t.reject("absent_topic_size_unknown", block.Source,
 			fmt.Sprintf("Topic %q will not be deleted because its size is unknown", t.name),
 			fmt.Sprintf("Not all of its partitions have a size that could be read, so max_bytes = %d cannot be checked. "+

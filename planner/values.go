@@ -255,8 +255,9 @@ func valuesAfter(before map[string]string, edits []plans.ValueEdit) map[string]s
 	return after
 }
 
-// withDefaults returns a topic after a change of the defaults. Only the topic's own overrides stay. A per-broker value
-// is replaced too: it comes from whichever broker answered, and the other brokers can still use the new default.
+// withDefaults returns a topic after a change of the defaults. The topic's own overrides stay. A value that it inherits
+// from a per-broker config is replaced. That value holds only on the broker that described the topic, and the other
+// brokers can still use the new default.
 func withDefaults(t state.Topic, c *plans.ValueChange) state.Topic {
 	t.Config = maps.Clone(t.Config)
 	for _, v := range c.Values {
@@ -304,6 +305,7 @@ func checkDefaultMinISR(d *config.Desired, p *plans.Plan, after *state.Snapshot,
 			r.failAbout(plans.EntityAddress(c.Entity), plans.ValueUnsafe, at, summary, detail)
 		}
 		short := inheritorsWithFewerReplicas(after, v.NumberAfter())
+		// v.Topics also names the topics that ballast cannot describe. The snapshot lacks those.
 		unreadable := lists.Filter(v.Topics, func(name string) bool { return after.Topic(name) == nil })
 		switch {
 		case len(short) > 0:

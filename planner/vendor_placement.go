@@ -91,6 +91,7 @@ func checkVendorConstraint(topo *topology, t *topicModel) bool {
 		}
 		bounds := constraint.bounds(topo, topo.indexes(before), int16(len(after)))
 		_, breaksBounds := brokenBound(topo, bounds, after, len(after))
+		// Nil bounds mean that the number of replicas does not fit. But without racks, no number would fit.
 		hasWrongFactor := bounds == nil && len(topo.racks) > 0
 		if (breaksBounds || hasWrongFactor) && !state.SameSet(before, after) {
 			t.reject("placement_constraint", t.source(""),

@@ -201,6 +201,7 @@ func worsePlacement(topo *topology, t *topicModel, p *placement.Partition, list 
 		return "" // The bounds ignore the racks of replicas that stay on ineligible brokers.
 	}
 	if bounds := boundsOf(topo, t, p, len(list)); bounds != nil {
+		// The present list may already break the rack rule. The new list must only be no worse.
 		bounds = widenToInclude(bounds, topo.countByDomain(p.Replicas))
 		if d, isBroken := brokenBound(topo, bounds, list, len(list)); isBroken {
 			return fmt.Sprintf("breaks the %s rule", d.kind)

@@ -25,7 +25,7 @@ func loadsOf(partitions replicas) map[state.BrokerID]Load {
 	return out
 }
 
-// figures returns how even a placement of the topic is.
+// figures returns how even a placement is. The argument topic has the existing partitions, followed by the new ones.
 func figures(r *Request, d *Document, topic replicas) *Figures {
 	f := measureBalance(d.Brokers, loadsOf(topic))
 	newPartitions := topic[d.Existing:]

@@ -14,17 +14,17 @@ import (
 func placeByKafka(r *Request, d *Document, existing replicas) (replicas, error) {
 	var added replicas
 	var err error
-	var random func(draw int) (replicas, error)
+	var placeAtRandom func(draw int) (replicas, error) // It stays nil if every draw would be the same.
 	if r.Allocator == Striped {
 		d.Seed = &r.Seed
 		added, err = striped(r, d, r.Seed)
-		random = func(draw int) (replicas, error) { return striped(r, d, r.Seed+int64(draw)) }
+		placeAtRandom = func(draw int) (replicas, error) { return striped(r, d, r.Seed+int64(draw)) }
 	} else {
 		d.Start = cmp.Or(r.Start, defaultStart(r))
 		d.Shift = cmp.Or(r.Shift, d.Start)
 		added, err = classic(r, d, *d.Start, *d.Shift)
 		if existing == nil { // The classic allocator is random only for a new topic.
-			random = func(draw int) (replicas, error) {
+			placeAtRandom = func(draw int) (replicas, error) {
 				n := len(liveBrokers(r))
 				source := rand.New(rand.NewPCG(0, uint64(draw)))
 				start, shift := source.IntN(n), source.IntN(n)
@@ -32,18 +32,18 @@ func placeByKafka(r *Request, d *Document, existing replicas) (replicas, error) 
 			}
 		}
 	}
-	if err == nil && random != nil && r.Draws > 0 {
-		d.Draws = summarizeDraws(d.Brokers, existing, r.Draws, random)
+	if err == nil && placeAtRandom != nil && r.Draws > 0 {
+		d.Draws = summarizeDraws(d.Brokers, existing, r.Draws, placeAtRandom)
 	}
 	return slices.Concat(existing, added), err
 }
 
 // summarizeDraws makes n random placements with the given function, and returns how even they are.
-func summarizeDraws(brokers []Broker, existing replicas, n int, random func(draw int) (replicas, error)) *Draws {
+func summarizeDraws(brokers []Broker, existing replicas, n int, place func(draw int) (replicas, error)) *Draws {
 	draws := &Draws{Count: n}
 	var mostReplicas, mostLeaders []int
 	for i := range n {
-		added, _ := random(i) // It cannot fail, because a placement on the same brokers has succeeded.
+		added, _ := place(i) // It cannot fail, because a placement on the same brokers has succeeded.
 		f := measureBalance(brokers, loadsOf(slices.Concat(existing, added)))
 		mostReplicas = append(mostReplicas, f.Replicas.Most)
 		mostLeaders = append(mostLeaders, f.Leaders.Most)
@@ -70,10 +70,10 @@ func defaultStart(r *Request) *int {
 	return &at
 }
 
-// registeredBrokers returns the brokers that Kafka's controller would consider. That includes dead brokers,
-// which it calls fenced, but not cordoned ones (KIP-1066). A declared rack is used only for a dead broker
-// whose rack is unknown.
-func registeredBrokers(r *Request) (out []state.Broker) {
+// candidateBrokers returns the brokers that Kafka's controller would consider: all that are not cordoned (KIP-1066).
+// That includes dead brokers, which it calls fenced. If the snapshot lacks the rack of a dead broker, the broker
+// gets the rack that the configuration declares for it.
+func candidateBrokers(r *Request) (out []state.Broker) {
 	for _, b := range r.Snapshot.Brokers {
 		if !b.Alive && b.Rack == "" {
 			b.Rack = r.Desired.DeclaredBroker(b.ID).Rack
@@ -87,7 +87,7 @@ func registeredBrokers(r *Request) (out []state.Broker) {
 
 // liveBrokers returns the brokers that the classic allocator uses.
 func liveBrokers(r *Request) []state.Broker {
-	return slices.DeleteFunc(registeredBrokers(r), func(b state.Broker) bool { return !b.Alive })
+	return slices.DeleteFunc(candidateBrokers(r), func(b state.Broker) bool { return !b.Alive })
 }
 
 func classic(r *Request, d *Document, start, shift int) (replicas, error) {
@@ -103,7 +103,7 @@ func classic(r *Request, d *Document, start, shift int) (replicas, error) {
 
 func striped(r *Request, d *Document, seed int64) (replicas, error) {
 	placer := kafkaplacer.Striped{
-		Brokers:    registeredBrokers(r),
+		Brokers:    candidateBrokers(r),
 		Partitions: d.Partitions - d.Existing,
 		RF:         d.RF,
 		Seed:       seed,

@@ -15,10 +15,10 @@ func advice(g *state.Group, own Assignor, spread Spread) []string {
 	if len(g.Members) < 2 {
 		return out
 	}
-	first := subscription(&g.Members[0])
-	subscribesDifferently := func(m state.GroupMember) bool { return !slices.Equal(subscription(&m), first) }
+	firstMemberTopics := subscription(&g.Members[0])
+	subscribesDifferently := func(m state.GroupMember) bool { return !slices.Equal(subscription(&m), firstMemberTopics) }
 	isUneven := spread.Most-spread.Least > 1
-	readsSeveralTopics := len(first) > 1
+	readsSeveralTopics := len(firstMemberTopics) > 1
 	switch {
 	case slices.ContainsFunc(g.Members, subscribesDifferently):
 		out = append(out, "Members subscribe to different topics. "+

@@ -119,8 +119,8 @@ func (g *indexedGroup) sticky() []int {
 	return g.stickyMixed()
 }
 
-// sameSubscriptions reports whether all members subscribe to the same topics. Topics that do not exist count,
-// too.
+// sameSubscriptions reports whether all members subscribe to the same topics. Like Kafka, it also compares
+// the subscribed topics that do not exist.
 func (g *indexedGroup) sameSubscriptions() bool {
 	topics := func(m member) []string { return lists.SortedUnique(m.Topics) }
 	return lists.All(g.members, func(m member) bool { return slices.Equal(topics(m), topics(g.members[0])) })
@@ -155,14 +155,18 @@ func (g *indexedGroup) cooperative() (owners []int, rebalances int) {
 // whether another rebalance follows, which happens if any member has to give up a partition.
 func (g *indexedGroup) withhold(owners []int) (again bool) {
 	again = g.hasStaleClaims // A member must give up a partition that no longer exists, or has no subscribers.
-	sameSubscriptions := g.sameSubscriptions()
+	// Several members can claim one partition, for example if one has missed a rebalance. If all members subscribe to
+	// the same topics, Kafka takes only the latest claimant for the present owner. Otherwise, any claimant will do.
+	onlyLatestClaimCounts := g.sameSubscriptions()
 	for p, claimants := range g.claims {
-		newOwner, latestClaimant := owners[p], g.presentOwners[p]
+		newOwner := owners[p]
 		mustGiveUp := func(m int) bool { return m != newOwner }
 		again = again || slices.ContainsFunc(claimants, mustGiveUp)
-		// With equal subscriptions, only the latest claim counts as ownership.
-		changesOwner := !slices.Contains(claimants, newOwner) || (sameSubscriptions && newOwner != latestClaimant)
-		if len(claimants) > 0 && changesOwner {
+		ownsAlready := slices.Contains(claimants, newOwner)
+		if onlyLatestClaimCounts && newOwner != g.presentOwners[p] {
+			ownsAlready = false
+		}
+		if len(claimants) > 0 && !ownsAlready {
 			owners[p] = nobody
 		}
 	}

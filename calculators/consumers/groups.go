@@ -29,7 +29,7 @@ type Cluster interface {
 // The result missed is true if a group that was asked for by its exact name could not be read. ReadGroups fails if the
 // groups cannot be listed or described at all.
 func (r *Reading) ReadGroups(ctx context.Context, client Cluster, globs []string) (missed bool, err error) {
-	resized := resized(r.Before, r.After)
+	resizedTopics := resized(r.Before, r.After)
 	listed, unread, err := client.ListGroups(ctx)
 	if err != nil {
 		return false, diag.Fail("Cannot read the consumer groups", "%v", err)
@@ -44,21 +44,22 @@ func (r *Reading) ReadGroups(ctx context.Context, client Cluster, globs []string
 		return false, diag.Fail("Cannot read the consumer groups", "%v", err)
 	}
 	hasPlan := r.Plan != ""
-	keepsOnlyAffected := len(globs) == 0 && hasPlan
+	skipsUnchanged := len(globs) == 0 && hasPlan
 	for i := range groups {
 		g := &groups[i]
 		isDescribed := errs[i] == nil
-		var affected bool
+		var mayChange bool // The group's assignment may change at its next rebalance.
 		if isDescribed {
-			consumesResized := len(resized) > 0 && isAffected(g, resized)
-			affected = consumesResized || hasUnassigned(g, r.Before)
+			mayReadResized := len(resizedTopics) > 0 && isAffected(g, resizedTopics)
+			mayChange = mayReadResized || hasUnassigned(g, r.Before)
 		} else {
-			affected = len(resized) > 0 // The group may consume any topic.
+			mayChange = len(resizedTopics) > 0 // Its subscriptions are unknown, so it may read any topic.
 		}
-		if keepsOnlyAffected && !affected {
+		if skipsUnchanged && !mayChange {
 			continue
 		}
-		if !isDescribed && slices.Contains(globs, g.Name) {
+		isAskedForByName := slices.Contains(globs, g.Name)
+		if isAskedForByName && !isDescribed {
 			missed = true
 		}
 		r.Groups = append(r.Groups, *g)
@@ -68,8 +69,8 @@ func (r *Reading) ReadGroups(ctx context.Context, client Cluster, globs []string
 }
 
 // matchGroups returns the listed groups that match globs, or all of them if there are no globs. A
-// name without wildcards is returned even if it is not listed, because ballast may only lack the
-// permission to list that group.
+// name without wildcards is returned even if it is not listed, because the group may exist although
+// ballast has no permission to list it.
 func matchGroups(globs []string, listed []state.GroupListing) ([]state.GroupListing, error) {
 	if len(globs) == 0 {
 		return listed, nil

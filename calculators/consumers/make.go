@@ -66,12 +66,12 @@ func (r *Reading) describe(out *Group, g state.Group, resized []Topic) {
 	out.ProtocolType = g.ProtocolType
 	out.State = g.State
 	out.Assignor = g.Assignor
-	// This order keeps a static member in the same place when it restarts and gets a new member id.
+	// Static members are sorted by instance id, so a restart with a new member id does not reorder the output.
 	g.Members = slices.SortedStableFunc(slices.Values(g.Members), compareMembers)
 	for _, m := range g.Members {
 		m.Topics = state.NotNil(m.Topics)
-		// The members of a Streams group have tasks instead of partitions. A topic can lack a
-		// partition with the task's number, so drop the partitions that do not exist.
+		// A Streams group assigns tasks, and task 5 shows up as partition 5 of each topic that it reads.
+		// One of those topics can have fewer partitions, so drop the partitions that do not exist.
 		if g.Type == state.StreamsGroup {
 			isMissing := func(tp state.TopicPartition) bool { return r.Before.Partition(tp) == nil }
 			m.Assigned = slices.DeleteFunc(slices.Clone(m.Assigned), isMissing)
@@ -155,7 +155,7 @@ func isAffected(g *state.Group, topics []Topic) bool {
 }
 
 // hasUnassigned reports whether some partition of a subscribed topic has no member. That happens after
-// partitions are added, until the members notice them.
+// partitions are added, until the members notice them. It returns false for a group that ballast cannot predict.
 func hasUnassigned(g *state.Group, s *state.Snapshot) bool {
 	if whyGroupIsUnpredictable(g) != "" {
 		return false

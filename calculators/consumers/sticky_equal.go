@@ -15,7 +15,7 @@ type equalShares struct {
 	// minQuota and maxQuota are the even share, rounded down and up.
 	minQuota int
 	maxQuota int
-	// extras is how many more members can keep one partition above minQuota.
+	// extras is how many more members can keep minQuota+1 partitions. With 11 partitions and 3 members, it starts at 2.
 	extras int
 	// belowMin has the members with fewer than minQuota partitions.
 	belowMin []int
@@ -39,7 +39,7 @@ func (g *indexedGroup) stickyEqual() []int {
 		maxQuota:     (total + n - 1) / n,
 		extras:       total % n,
 	}
-	owned := make([][]int, n)
+	owned := make([][]int, n) // owned[m] has the partitions that member m owns now.
 	for p, m := range g.presentOwners {
 		if m != nobody {
 			owned[m] = append(owned[m], p)
@@ -52,8 +52,10 @@ func (g *indexedGroup) stickyEqual() []int {
 	return s.owners
 }
 
-// keep lets member m keep the partitions that it owns, up to its share.
+// keep lets member m keep the partitions that it owns, up to its share. If the member has room for more, keep adds
+// it to belowMin or atMin.
 func (s *equalShares) keep(m int, owned []int) {
+	// The member keeps its lowest partition numbers, whatever the topic: a-0 and b-0 come before a-1.
 	slices.SortStableFunc(owned, func(a, b int) int { return cmp.Compare(s.number(a), s.number(b)) })
 	kept := min(len(owned), s.minQuota)
 	switch {
@@ -65,7 +67,7 @@ func (s *equalShares) keep(m int, owned []int) {
 		if s.extras == 0 {
 			s.atMin = nil // All extra partitions are taken, so no other member can get one.
 		}
-	case s.extras > 0: // The member owns exactly minQuota partitions.
+	case len(owned) == s.minQuota && s.extras > 0:
 		s.atMin = append(s.atMin, m)
 	}
 	for _, p := range owned[:kept] {

@@ -21,7 +21,8 @@ type mixedShares struct {
 // more even.
 func (g *indexedGroup) stickyMixed() []int {
 	s := &mixedShares{indexedGroup: g, owners: slices.Clone(g.presentOwners), count: make([]int, len(g.members))}
-	unsubscribed := false // It becomes true if a member owns a partition of a topic that it no longer subscribes to.
+	// A member loses its partitions of the topics that it no longer subscribes to.
+	someUnsubscribed := false
 	for p, m := range s.owners {
 		if m == nobody {
 			continue
@@ -30,7 +31,7 @@ func (g *indexedGroup) stickyMixed() []int {
 			s.count[m]++
 		} else {
 			s.owners[p] = nobody
-			unsubscribed = true
+			someUnsubscribed = true
 		}
 	}
 	all := s.mostConstrainedFirst()
@@ -44,7 +45,9 @@ func (g *indexedGroup) stickyMixed() []int {
 		}
 	}
 	s.initial = slices.Clone(s.owners)
-	if !unsubscribed { // Like Kafka, first try to move only the partitions that had no owner.
+	// Moving a partition that had no owner disturbs no member, so those move first. Kafka skips this step if a member
+	// has just lost a partition by unsubscribing.
+	if !someUnsubscribed {
 		s.evenOut(unowned)
 	}
 	s.evenOut(all)
@@ -82,9 +85,9 @@ func (s *mixedShares) evenOut(list []int) {
 	}
 }
 
-// partitionToMove returns p, or a partition that should go to the member in place of p. Suppose that p began at member
-// A and should go to B, and that partition q of the same topic has moved from B to A. Then q goes back instead, so
-// that fewer partitions change their owner.
+// partitionToMove returns the partition to give to the member with the index to. That is usually p. But suppose that
+// p began at member A and should go to B. If partition q of the same topic has moved from B to A, q goes back instead.
+// That way, fewer partitions change their owner.
 func (s *mixedShares) partitionToMove(p, to int) int {
 	from := s.initial[p]
 	if from == to {

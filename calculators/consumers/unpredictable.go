@@ -24,7 +24,7 @@ func whyGroupIsUnpredictable(g *state.Group) string {
 	case len(g.Members) == 0:
 		return "It has no members now."
 	case g.Type != state.ConsumerGroup && g.State != state.GroupStable:
-		// Only a group of KIP-848 (ConsumerGroup) keeps showing its assignment during a rebalance.
+		// A classic group hides its assignment during a rebalance. A group of KIP-848 (ConsumerGroup) keeps showing it.
 		return fmt.Sprintf("It is rebalancing now (%s). Run this command again when it is stable.", g.State)
 	}
 	for i := range g.Members {

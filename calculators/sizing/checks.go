@@ -29,8 +29,8 @@ type brokerLimit struct {
 	unit Unit
 	// unchecked is the reason why the limit cannot be checked at all, or "".
 	unchecked string
-	// missing is the reason to report if the limit of any broker is unknown.
-	missing string
+	// whyUnknown is the reason to report if the limit of any broker is unknown.
+	whyUnknown string
 	// measure returns a broker's load with its share of the topic, or nil if its limit is unknown.
 	measure func(b *Broker, s share) *Measure
 }
@@ -46,7 +46,7 @@ func brokerLimits(in *Input, r *Report) []brokerLimit {
 		{code: "replicas", unit: Replicas, measure: w.replicas},
 		{code: "network_in", unit: BytesPerSecond, measure: w.networkIn, unchecked: noNetwork},
 		{code: "network_out", unit: BytesPerSecond, measure: w.networkOut, unchecked: noNetwork},
-		{code: "disk", unit: Bytes, measure: w.disk, missing: "the free disk space of some brokers is unknown"},
+		{code: "disk", unit: Bytes, measure: w.disk, whyUnknown: "the free disk space of some brokers is unknown"},
 	}
 }
 
@@ -121,8 +121,8 @@ func roundUp(f float64) int64 {
 
 // checks compares the topic in the report with all limits, and returns a Check for each.
 func checks(in *Input, r *Report) []Check {
-	replicas := &Measure{Value: int64(in.RF), Limit: int64(len(in.Brokers))}
-	out := []Check{{Code: "replication_factor", Unit: Brokers, Alive: replicas}}
+	factor := &Measure{Value: int64(in.RF), Limit: int64(len(in.Brokers))}
+	out := []Check{{Code: "replication_factor", Unit: Brokers, Alive: factor}}
 	for _, l := range brokerLimits(in, r) {
 		out = append(out, l.check(in, r))
 	}
@@ -163,7 +163,7 @@ func (l *brokerLimit) check(in *Input, r *Report) Check {
 	hasUnknownLimit := func(b Broker) bool { return l.measure(&b, share{}) == nil }
 	switch {
 	case slices.ContainsFunc(in.Brokers, hasUnknownLimit):
-		c.Unchecked = l.missing
+		c.Unchecked = l.whyUnknown
 	case c.Alive == nil:
 		c.Unchecked = "the replicas do not fit on the brokers"
 	}
@@ -171,15 +171,15 @@ func (l *brokerLimit) check(in *Input, r *Report) Check {
 }
 
 // worst returns the measure of the broker that is nearest to its limit, or furthest above it. It returns nil
-// if no broker can be measured.
+// if no broker can be measured. The argument brokers is all of in.Brokers, or those that are left after a failure.
 func (l *brokerLimit) worst(in *Input, r *Report, brokers []Broker) *Measure {
-	// After a failure, a partition can have fewer replicas. With all brokers alive, it must have all of them.
-	if in.RF > len(in.Brokers) {
+	if in.RF > len(in.Brokers) { // The topic does not fit even with all brokers alive.
 		return nil
 	}
-	rf := min(in.RF, len(brokers))
+	rf := min(in.RF, len(brokers)) // If a failure leaves 2 brokers for RF 3, each partition keeps 2 replicas.
 	shares, ok := spread(brokers, evenDomains(brokers, rf), r.Partitions, rf)
-	if !in.Spread || !ok { // After a failure, a rack can have too few brokers for an even spread.
+	// Ignore the racks if the topic is not spread over them, or if a rack has too few brokers for an even spread.
+	if !in.Spread || !ok {
 		shares, ok = spread(brokers, oneDomain(brokers, rf), r.Partitions, rf)
 	}
 	if !ok {

@@ -46,8 +46,8 @@ func multiple(in *Input, r *Report) (int, MultipleOf) {
 	return 1, OfNothing
 }
 
-// weightUnits returns the sum of the brokers' weights, divided by their greatest common divisor. If all
-// brokers have the same weight, that is the number of brokers.
+// weightUnits returns the fewest partitions that the brokers can lead in exact proportion to their weights. For the
+// weights 2, 2 and 4, that is 1+1+2 = 4. If all brokers have the same weight, it is the number of brokers.
 func weightUnits(brokers []Broker) int {
 	sum := int64(0)
 	divisor := int64(0)

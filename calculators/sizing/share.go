@@ -75,7 +75,9 @@ func countRacks(brokers []Broker) int {
 func spread(brokers []Broker, cluster domain, partitionCount, rf int) ([]share, bool) {
 	partitions := int64(partitionCount)
 	totalReplicas := partitions * int64(rf)
-	highestLevel := partitions * levelScale // At this level, every broker holds all partitions.
+	// At the highest level, every broker holds all partitions. A domain that misses its minimum even then has too
+	// few brokers.
+	highestLevel := partitions * levelScale
 	if _, reachesMin := cluster.capacity(brokers, highestLevel, partitions); !reachesMin || len(brokers) == 0 {
 		return nil, false
 	}
@@ -99,7 +101,8 @@ func spread(brokers []Broker, cluster domain, partitionCount, rf int) ([]share, 
 		for _, b := range d.brokers {
 			replicas := replicasAt(brokers[b], level, partitions)
 			shareOf := func(total int64) int64 { return ceilDiv(total*weight(brokers[b]), totalWeight) }
-			// replicasAt rounds a share of 4.2 replicas down to 4, but a real placement can give the broker 5.
+			// With different weights, replicasAt can round a share of 4.2 replicas down to 4. A real placement can give
+			// the broker 5, so count 5.
 			roundedUp := min(partitions, shareOf(totalReplicas))
 			if weightsDiffer && roundedUp == replicas+1 {
 				replicas = roundedUp
@@ -114,8 +117,8 @@ func spread(brokers []Broker, cluster domain, partitionCount, rf int) ([]share, 
 
 func weight(b Broker) int64 { return int64(max(1, b.Weight)) }
 
-// levelScale is the level of one replica per unit of weight. Levels need fractions, since a
-// weight can be far larger than the number of partitions.
+// levelScale is the level that stands for one replica per unit of weight, so levelScale/2 stands for half a replica.
+// Levels need fractions: a broker with weight 100 and 5 replicas has 0.05 replicas per unit.
 const levelScale = 1 << 16
 
 // replicasAt returns how many replicas a broker holds at a level. It rounds to the nearest number, as the

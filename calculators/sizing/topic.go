@@ -17,7 +17,7 @@ import (
 func ForTopic(
 	in Input, d *config.Desired, snap *state.Snapshot, t *config.Topic, retention time.Duration,
 ) (*Report, error) {
-	addEligibleBrokers(&in, d, snap, t)
+	completeInput(&in, d, snap, t)
 	r, err := makeReport(in)
 	if err != nil {
 		return nil, diag.Fail("Cannot size the topic", "%v.", err)
@@ -26,8 +26,9 @@ func ForTopic(
 	return r, nil
 }
 
-// addEligibleBrokers adds the brokers that can hold the topic, with their load.
-func addEligibleBrokers(in *Input, d *config.Desired, snap *state.Snapshot, t *config.Topic) {
+// completeInput fills in the fields that come from the configuration and the snapshot. Among them are the brokers
+// that can hold the topic, with their load.
+func completeInput(in *Input, d *config.Desired, snap *state.Snapshot, t *config.Topic) {
 	in.Topic = t.Name
 	in.RF = t.ReplicationFactor
 	in.DiskHeadroom = d.Apply.DiskHeadroom

@@ -32,8 +32,8 @@ func diagnoseAccess(c *cluster, p *plans.Plan) []Finding {
 }
 
 // firstACLs names the resources that get their first ACL. If the cluster allows access by default, other clients lose
-// access to them. A first ACL is normal for a new topic, so a new topic is named only if the cluster may allow access
-// by default.
+// access to them. An existing resource is always named. A first ACL is normal for a new topic, so that is named only
+// if the cluster may allow access by default.
 func firstACLs(c *cluster, t *plans.AccessTransition) []Finding {
 	mayAllowByDefault := t.SeemsOpen || len(c.live.ACLs()) == 0
 	closed := lists.Filter(t.Resources, func(r state.Resource) bool {
@@ -119,12 +119,13 @@ func remainingAccess(t *plans.AccessTransition, change *plans.AccessChange) []Fi
 		phrase.List("%s", lists.SortedUnique(reasons))+". To end the access, remove that ACL, too.")
 }
 
-// stillGrants reports whether another ACL on the same resource grants the revoked access, from a host that both cover.
+// stillGrants reports whether another ACL on the same resource still grants the revoked access, at least from one host.
 func stillGrants(after *state.Authorizer, other, revoked state.ACL) bool {
 	if other.Matches(revoked.Attempt()) && isAllowed(after, revoked) {
 		return true
 	}
-	// Try the revoked access from the host that the other ACL names.
+	// The other ACL may keep a part of the access, as when "*" is revoked and the other ACL names host 10.0.0.1.
+	// So try the revoked access again, from the other ACL's host.
 	access := revoked
 	access.Host = other.Host
 	sharesHost := other.Host == state.Wildcard || revoked.Matches(access.Attempt())

@@ -20,11 +20,11 @@ type Usage struct {
 	permissions *state.Authorizer
 	// ownerACLs give a principal all rights on a prefix of topics. That principal's application manages them.
 	ownerACLs []state.ACL
-	// groupsOf has the groups that the ACLs of each principal name.
+	// groupsOf maps a principal to the consumer groups that its ACLs let it join.
 	groupsOf map[string][]string
 	// mirrorAliases are the names of the clusters that MirrorMaker copies from.
 	mirrorAliases []string
-	// streams returns the internal topics of each Kafka Streams application. They are worked out on first use.
+	// streams maps the group of each Kafka Streams application to its internal topics. It is worked out on first use.
 	streams func() map[string][]string
 }
 
@@ -149,6 +149,7 @@ func (u *Usage) mirrorSource(topic string) string {
 // application's group and a dash, which TestClientsOnRealKafka confirms. If several groups fit a topic, it belongs
 // to the group with the longest name.
 func streamsTopics(s *state.Snapshot, groupsOf map[string][]string) map[string][]string {
+	// Collect every known group: those that the cluster lists, those in ACLs, and those with members or offsets.
 	groups := lists.Set(cmp.Or(s.Access, &state.Access{}).Groups)
 	for _, named := range groupsOf {
 		maps.Copy(groups, lists.Set(named))

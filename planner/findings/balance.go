@@ -85,7 +85,7 @@ func DiagnoseBalance(block *config.ClusterBalance, b *Balance) (found []Finding)
 		add("balance_paused", summary,
 			"It continues when the broker has fetched its replicas. To wait for that, run `ballast check -wait 1h`.")
 	}
-	// Measures with the same obstacle share one finding.
+	// Imbalances that get the same summary and advice share one finding.
 	obstacleOf := func(m Imbalance) obstacleWords { return b.describeObstacle(block, m) }
 	for _, same := range lists.GroupBy(b.Imbalances, obstacleOf) {
 		words := obstacleOf(same[0])

@@ -30,7 +30,7 @@ const (
 // brokersDown names the brokers that should run and do not. That includes brokers that are no longer registered,
 // but still appear in replica lists.
 func brokersDown(c *cluster) (found []Finding) {
-	down := map[state.BrokerID][]state.TopicPartition{}
+	down := map[state.BrokerID][]state.TopicPartition{} // The values are the partitions with a replica on the broker.
 	for _, b := range c.snapshot.Brokers {
 		if !b.Alive {
 			down[b.ID] = nil // The broker needs an entry even if it has no replicas.
@@ -177,8 +177,8 @@ func failedLogDir(c *cluster, id state.BrokerID, path string) Finding {
 // topic, such as __consumer_offsets, gets its own finding, because it must not be deleted.
 func lostPartitions(c *cluster) (found []Finding) {
 	// The tests in cmd/ballast/kafka_lost_test.go follow this advice on real Kafka. Step 3 is needed because
-	// Kafka 4.4 does not always elect the empty broker. It does so only if the broker reports its new log dir
-	// before being unfenced.
+	// Kafka 4.4 does not always elect the empty broker of step 2 by itself. It does so only if that broker reports its
+	// new log dir before it is unfenced.
 	const recoverySteps = "To bring these partitions back online, at the cost of lost records:\n" +
 		"  1. Run an unclean election for each partition that has a live replica.\n" +
 		"  2. Start an empty broker with the dead broker's id, and remove dead = true.\n" +
@@ -213,7 +213,7 @@ func lostPartitions(c *cluster) (found []Finding) {
 // uncleanElections returns the commands for steps 1 and 3 of the advice for lost partitions. It leaves out moving
 // partitions, for which Kafka can elect a new replica that is still empty.
 func (c *cluster) uncleanElections(lost []state.TopicPartition) (remedies []diag.Remedy) {
-	var now, later []state.TopicPartition
+	var forStep1, forStep3 []state.TopicPartition
 	for _, tp := range lost {
 		// For a plan, c.snapshot is a prediction. c.live shows which moves are running now.
 		if live := c.live.Partition(tp); live == nil || live.InFlight() {
@@ -222,16 +222,16 @@ func (c *cluster) uncleanElections(lost []state.TopicPartition) (remedies []diag
 		p := c.snapshot.Partition(tp)
 		hasLiveReplica := slices.ContainsFunc(state.Without(p.Replicas, p.Offline), c.alive.Get)
 		if hasLiveReplica {
-			now = append(now, tp)
+			forStep1 = append(forStep1, tp)
 		} else {
-			later = append(later, tp)
+			forStep3 = append(forStep3, tp)
 		}
 	}
-	if len(now) > 0 {
-		remedies = append(remedies, withUncleanElection(diag.Remedy{Purpose: "For step 1"}, now))
+	if len(forStep1) > 0 {
+		remedies = append(remedies, withUncleanElection(diag.Remedy{Purpose: "For step 1"}, forStep1))
 	}
-	if len(later) > 0 {
-		remedies = append(remedies, withUncleanElection(diag.Remedy{Purpose: "For step 3"}, later))
+	if len(forStep3) > 0 {
+		remedies = append(remedies, withUncleanElection(diag.Remedy{Purpose: "For step 3"}, forStep3))
 	}
 	return remedies
 }

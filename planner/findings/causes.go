@@ -28,7 +28,7 @@ func Triage(d *config.Desired, s *state.Snapshot) (causes, others []Finding) {
 	found := Diagnose(d, s)
 	h := harm{offline: lists.Set(PartitionsOf(found, Offline)), unwritable: lists.Set(PartitionsOf(found, UnderMinISR))}
 	all := slices.Concat(
-		joinDownBrokers(c, found),
+		joinDownBrokers(c, found), // The result also has the findings that are not about brokers that are down.
 		brokersNotRebuilt(c),
 		returnedBrokers(c),
 		laggingBrokers(c),
@@ -36,7 +36,8 @@ func Triage(d *config.Desired, s *state.Snapshot) (causes, others []Finding) {
 	)
 	for _, f := range all {
 		if f.Code == "rf_below_min_isr" {
-			// The setting is the cause only for partitions that refuse writes with all their replicas in sync.
+			// A low replication factor is to blame only where writes fail although all replicas are in sync.
+			// Give the finding just those partitions. Without any, isCause rejects it.
 			f.Partitions = lists.Filter(PartitionsOf(found, UnderMinISR), func(tp state.TopicPartition) bool {
 				p := s.Partition(tp)
 				return tp.Topic == f.Topic() && len(p.OutOfSync()) == 0
@@ -65,8 +66,8 @@ func isCause(f *Finding) bool {
 	case "rf_below_min_isr":
 		return len(f.Partitions) > 0
 	case "disk_will_fill":
-		fillsLater := f.figure.timeLeft > 0
-		return fillsLater && f.figure.timeLeft < state.Day
+		isNotFullYet := f.figure.timeLeft > 0
+		return isNotFullYet && f.figure.timeLeft < state.Day
 	}
 	return f.Kind() == diag.Broken
 }
@@ -130,7 +131,7 @@ func (h harm) sortKey(c *cluster, f *Finding) []int {
 }
 
 // joinDownBrokers replaces the findings of brokers that are down with one finding for each site or rack that has
-// failed completely. Other brokers keep their own findings.
+// failed completely. Other brokers keep their own findings. All remaining findings follow unchanged.
 func joinDownBrokers(c *cluster, found []Finding) []Finding {
 	brokerOf := func(f Finding) state.BrokerID {
 		id, _ := f.Address.Broker()
@@ -303,6 +304,7 @@ func (c *cluster) adviceForLag(b *state.Broker, partitions []state.TopicPartitio
 		"If it makes no progress, check its log, disk and network."
 	isThrottled := func(tp state.TopicPartition) bool {
 		throttled := c.snapshot.Topic(tp.Topic).Config[state.FollowerList].Value
+		// The value is "*", or a list of partition:broker pairs such as "0:1,2:3".
 		entries := strings.Split(strings.ReplaceAll(throttled, " ", ""), ",")
 		return entries[0] == "*" || slices.Contains(entries, fmt.Sprintf("%d:%d", tp.Partition, b.ID))
 	}

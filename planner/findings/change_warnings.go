@@ -110,7 +110,8 @@ func aboutChange(c *plans.Change, code, effect, detail string) Finding {
 	}
 }
 
-// warn is like describe, for a problem that the edit of an attribute causes. The attribute is "" for the whole block.
+// warn is like describe, but points to the line of the attribute whose edit causes the problem. The attribute is "" for
+// the whole block. The problem continues a sentence about the topic, as in "will be deleted, but is in use".
 func (t *topicChange) warn(code, attribute, problem string, detail ...string) *Finding {
 	f := t.cluster.aboutTopic(code, t.Topic, attribute, problem, joinSentences(detail...))
 	f.edit = t.editOf(attribute)
@@ -177,6 +178,7 @@ func (t *topicChange) isKeyed() bool {
 // and were not tested.
 func harmToOwner(t *topicChange) {
 	kind, _ := specialtopics.Of(t.Topic)
+	// Only some kinds of special topics describe their consequences. LostRecords is empty for the others.
 	areConsequencesKnown := kind != nil && kind.LostRecords != ""
 	if !areConsequencesKnown {
 		return
@@ -402,6 +404,7 @@ func (t *topicChange) keptLaggingReplicas(a *plans.Assignment) (lagging []state.
 	}
 	p := &t.before.Partitions[a.Partition]
 	for _, id := range a.After {
+		// A replica that a move in flight is still adding is expected to lag, so it does not count.
 		isKept := slices.Contains(a.Before, id) && !slices.Contains(p.Adding, id)
 		inSync := t.cluster.alive.Get(id) && slices.Contains(p.ISR, id)
 		if isKept && !inSync {

@@ -51,7 +51,7 @@ func grownInUse(t *topicChange) {
 		return
 	}
 	u := t.users()
-	fallsShort := func(name string) bool {
+	becomesTooSmall := func(name string) bool {
 		internal := t.cluster.snapshot.Topic(name)
 		if internal == nil {
 			return false
@@ -61,7 +61,7 @@ func grownInUse(t *topicChange) {
 		return hasEnoughNow && !hasEnoughAfter
 	}
 	for _, app := range u.Streams {
-		if i := slices.IndexFunc(app.Topics, fallsShort); i >= 0 {
+		if i := slices.IndexFunc(app.Topics, becomesTooSmall); i >= 0 {
 			problem := fmt.Sprintf("gets more partitions, which stops the Kafka Streams application %q", app.ID)
 			guess := fmt.Sprintf("This is a guess from names: group %q reads the topic, and %q looks like its internal topic.",
 				app.ID, app.Topics[i])
@@ -89,6 +89,7 @@ func unreadRecords(t *topicChange) {
 	if firstLoss < 0 {
 		return
 	}
+	// Kafka keeps the newest records. So a group loses some if its lag exceeds the number of records that are kept.
 	behind := map[string]bool{}
 	for j := range t.before.Partitions {
 		if p := &t.before.Partitions[j]; p.Offsets != nil {
@@ -129,6 +130,7 @@ func (t *topicChange) keptShare(p *state.Partition) float64 {
 			case plans.LossUnknown:
 				kept = 0
 			case plans.LossOfTieredStorage:
+				// Only the records on the brokers remain. They begin at Offsets.Earliest.
 				local, all := t.before.Lag(p, p.Offsets.Earliest), recordCount(t.before, p)
 				kept = math.Min(kept, float64(local)/float64(max(1, all)))
 			case plans.LossByElection: // Catching up does not protect a consumer from an election.
@@ -260,7 +262,7 @@ func refusedTimestamps(t *topicChange) {
 	if t.configs.After.Has(timestampType, brokersSetTime) {
 		return
 	}
-	// Kafka checks only the timestamps of producers, so all limits begin to apply when the brokers stop setting the time.
+	// Kafka ignores the limits while the brokers set the time. So a switch to CreateTime makes even old limits apply.
 	beginsToApply := t.updates(timestampType) && t.configs.Before.Has(timestampType, brokersSetTime)
 	for _, limit := range []struct{ key, direction string }{
 		{maxPastMs, "in the past"}, {maxFutureMs, "in the future"}, {maxDifferenceMs, "from the broker's time"},
@@ -303,6 +305,7 @@ func otherTimestamps(t *topicChange) {
 // again every ten minutes, which undoes the change (MirrorSourceConnector.syncTopicConfigs). That was not
 // tested.
 func changedMirror(t *topicChange) {
+	// By default, MirrorMaker does not copy these two configs.
 	isMirrored := func(k plans.ConfigChange) bool { return k.Name != state.MinISRConfig && k.Name != timestampType }
 	if t.Action != plans.Update || !slices.ContainsFunc(t.Config, isMirrored) {
 		return

@@ -103,9 +103,9 @@ func configsWithoutEffect(c *cluster) (found []Finding) {
 // the defaults block, which may be meant for other topics.
 func (c *cluster) expectsEffect(block *config.Topic, t *state.Topic, key string) bool {
 	value, isDeclared := block.Config[key]
-	isApplied := isDeclared && t.Config[key].Source == state.SourceTopic
+	isOverride := isDeclared && t.Config[key].Source == state.SourceTopic
 	isNegative := strings.HasPrefix(value, "-")
-	if !isApplied || isNegative {
+	if !isOverride || isNegative {
 		return false
 	}
 	info, _ := state.TopicConfigNamed(key)
@@ -128,8 +128,8 @@ func smallSegments(c *cluster) (found []Finding) {
 // leader refuses a batch that is larger than a segment, as TestClientsOnRealKafka shows. According to
 // Kafka's source, a follower also refuses to copy such a batch (UnifiedLog.append). That was not tested.
 func smallSegment(c *cluster, t *state.Topic) *Finding {
-	// Kafka's smallest segment is 1 MiB, and its default for max.message.bytes is 1 MiB plus this header. That pair must
-	// not cause a finding.
+	// This check tolerates the size of a batch's header. Otherwise Kafka's smallest segment (1 MiB) and its default
+	// max.message.bytes (1 MiB + 12 bytes) would cause a finding.
 	const batchHeader = 12
 	segmentBytes := int64(topicconfig.IntValue(c.value(t, state.SegmentBytes)))
 	batchBytes := int64(topicconfig.IntValue(c.value(t, maxBatchBytes)))

@@ -23,30 +23,30 @@ const FullSoon = time.Hour
 func fillingDisks(c *cluster) []Finding {
 	forecast := state.NewDiskForecast(c.live, c.snapshot, c.config.DiskOf)
 	var filling []*state.Disk
-	brokers, lacking := 0, 0.0
+	brokerCount, lacking := 0, 0.0
 	for _, id := range c.live.LiveBrokers() {
 		if disks, bytes := lackingSpace(forecast.Broker(id).WithBriefRatesFor(state.Day)); bytes > 0 {
 			filling = append(filling, disks...)
-			brokers++
+			brokerCount++
 			lacking += bytes
 		}
 	}
-	if brokers == 0 {
+	if brokerCount == 0 {
 		return nil
 	}
 	first, left := firstFull(filling)
 	f := describeFilling(c, first, left)
 	who := fmt.Sprintf("broker %d", first.Broker)
-	if brokers > 1 {
-		who = phrase.Count(brokers, "broker")
+	if brokerCount > 1 {
+		who = phrase.Count(brokerCount, "broker")
 	}
 	bytes := wholeBytes(lacking)
 	f.figure = figure{value: bytes, words: phrase.Bytes(bytes), none: "nothing", timeLeft: left}
-	when := ""
+	when := "" // The summary gives a time only if it is in the future, and the speed of each growing topic is known.
 	hasUnknownSpeed := func(t state.TopicGrowth) bool { return t.SpeedUnknown }
 	isAlreadyFull := left <= 0
 	if !isAlreadyFull && !slices.ContainsFunc(first.Growing(left), hasUnknownSpeed) {
-		when = sentenceIf(brokers > 1, ", the first") + " in " + phrase.Roughly(left)
+		when = sentenceIf(brokerCount > 1, ", the first") + " in " + phrase.Roughly(left)
 	}
 	for _, d := range filling {
 		if d.UsedAt(FullSoon) >= d.Capacity {
@@ -97,7 +97,7 @@ func lackingSpace(broker *state.Disk) (filling []*state.Disk, bytes float64) {
 			bytes += float64(lacking)
 		}
 	}
-	// The broker's total also counts the replicas whose log dir Kafka will choose.
+	// The broker as a whole can lack more than its log dirs: it also counts replicas whose log dir Kafka will choose.
 	if lacking := broker.Lacking(); lacking > 0 {
 		return append(filling, broker), max(bytes, float64(lacking))
 	}
@@ -107,7 +107,7 @@ func lackingSpace(broker *state.Disk) (filling []*state.Disk, bytes float64) {
 // firstFull returns the disk that is full first, and the time until then.
 func firstFull(filling []*state.Disk) (first *state.Disk, left time.Duration) {
 	for _, d := range filling {
-		// FullIn is costly. UsedAt is enough to show whether d fills at least a second sooner than the first so far.
+		// FullIn is costly, so call it only if d is already full one second before the earliest time found so far.
 		isFullSooner := left > 0 && d.UsedAt(left-time.Second) >= d.Capacity
 		if first == nil || isFullSooner {
 			first = d
@@ -136,7 +136,7 @@ func describeFilling(c *cluster, d *state.Disk, left time.Duration) Finding {
 }
 
 // causeOfFilling returns the topic that is most responsible for filling a disk, and an explanation. That is a growing
-// topic that the plan changes, or else the topic that grows most.
+// topic that the plan changes, or else the topic that grows most. left is the time until the disk is full.
 func causeOfFilling(
 	d *state.Disk, left time.Duration, growingUntilFull []state.TopicGrowth,
 ) (cause state.TopicGrowth, why string) {

@@ -31,8 +31,9 @@ func stillFailing(afterPlan *cluster, c Change) []Finding {
 		if !stillFails || afterPlan.isLost(after) { // lostPartitions names the lost ones.
 			continue
 		}
-		// If a repair is in scope, and yet is not planned, another finding or an error says why.
 		dead := lists.Filter(after.Replicas, func(id state.BrokerID) bool { return afterPlan.isGivenUp(after, id) })
+		// A plan that covers one of these brokers tries to repair the partition. If it cannot, another finding or an
+		// error says why.
 		if slices.ContainsFunc(dead, func(id state.BrokerID) bool { return c.Plan.Scope.Has(plans.BrokerAddress(id)) }) {
 			continue
 		}
@@ -46,7 +47,7 @@ func stillFailing(afterPlan *cluster, c Change) []Finding {
 }
 
 // failsClients reports whether a partition is offline, or refuses writes with acks=all for lack of a replica in sync.
-// A replication factor below the min ISR has a finding of its own.
+// It returns false if all replicas are in sync but are fewer than the min ISR, since another finding reports that.
 func failsClients(s *state.Snapshot, tp state.TopicPartition, p *state.Partition) bool {
 	if p.Leader == state.NoLeader {
 		return true

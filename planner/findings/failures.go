@@ -33,7 +33,7 @@ const (
 type domains struct {
 	// impacts has the damage that the failure of each domain does.
 	impacts []plans.FailureImpact
-	// numberOf numbers the brokers' domains from 1, so that 0 means no domain. Use assign and domainOf.
+	// numberOf has the index in impacts of each broker's domain, plus 1, so that 0 means none. Use assign and domainOf.
 	numberOf state.ByBroker[int]
 	// exposed lists, for each effect, the partitions that some failure harms in this way. It leaves out the
 	// partitions that the failure of a smaller domain harms as much, since another finding names those.
@@ -92,6 +92,7 @@ func failureDomains(c *cluster) (brokers, racks, sites *domains) {
 				// reports that, so even the worst effect counts as reported.
 				reported = goesOffline
 			}
+			// Go from small domains to large ones. Each lists the partition only if it does more harm than the smaller ones.
 			ofBroker := brokers.addPartition(tp, inSync, needed, reported)
 			ofRack := racks.addPartition(tp, inSync, needed, ofBroker)
 			worstSoFar := min(ofBroker, ofRack)
@@ -296,14 +297,16 @@ func (r *failureRisk) detail(list []exposure) string {
 // The risk is worse if the worst failure harms more partitions, or if all failures together do. Moving risk between
 // the less harmful failures does not count.
 func (r *failureRisk) markIfWorse(f, old *Finding) bool {
+	// Without an old finding, compare with a cluster in which no failure does any harm.
 	harmless := &domains{impacts: make([]plans.FailureImpact, len(r.impacts))}
 	before := &failureRisk{domains: harmless, effect: r.effect}
 	if old != nil {
 		before = old.risk
 	}
 	known := lists.Set(before.exposed[r.effect])
-	isNew := func(e exposure) bool { return !known[e] && r.harmed(e.domain) > before.harmed(e.domain) }
-	added := lists.Filter(r.exposed[r.effect], isNew)
+	// A newly exposed partition counts only if its domain's failure now harms more partitions than before.
+	addsHarm := func(e exposure) bool { return !known[e] && r.harmed(e.domain) > before.harmed(e.domain) }
+	added := lists.Filter(r.exposed[r.effect], addsHarm)
 	if len(added) == 0 {
 		return false
 	}
@@ -314,7 +317,7 @@ func (r *failureRisk) markIfWorse(f, old *Finding) bool {
 		return false
 	}
 	if !worstCaseGrows {
-		// The summary is about the worst case. Replace it with the worst of the failures that the plan makes worse.
+		// The summary describes the worst case, which has not grown. Describe the worst failure that has grown instead.
 		byHarm := func(a, b exposure) int { return cmp.Compare(r.harmed(a.domain), r.harmed(b.domain)) }
 		domain := slices.MaxFunc(added, byHarm).domain
 		f.Summary = fmt.Sprintf("If %s fails, %s", r.name(domain), r.harmWords(domain))
@@ -398,7 +401,8 @@ func replicasToSurvive(sizes []int, survivors int) (factor int, isPossible bool)
 	if len(sizes) == 0 {
 		return 0, false
 	}
-	// If no domain has more than perDomain replicas, a failure takes at most that many.
+	// With at most perDomain replicas in each domain, a failure takes at most that many, so survivors + perDomain
+	// replicas suffice. Find the lowest perDomain for which the domains have enough brokers for these replicas.
 	for perDomain := 1; perDomain <= slices.Max(sizes); perDomain++ {
 		factor = survivors + perDomain
 		places := 0

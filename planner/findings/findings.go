@@ -87,13 +87,13 @@ type Finding struct {
 	// fullSoon has the brokers whose disks fill within FullSoon. A plan that copies to such a broker shows the finding
 	// even if it is old.
 	fullSoon []state.BrokerID
-	// edit names the attribute, or the group of attributes, whose change causes the finding. The function Warnings joins
-	// the findings with the same address, topic and edit.
+	// edit names what the user changed to cause the finding, such as "partitions" or "retention"; see editOf.
+	// The function Warnings joins the findings with the same address, topic and edit.
 	edit string
 	// addition has the sentences that this finding contributes if it is joined to another finding with the same edit.
 	addition []string
-	// settings lists the keys that the finding is about, if it is about single keys. The plan of a merge shows such a
-	// finding if it is new, or if the merge changes one of these keys.
+	// settings lists the declared values that the finding is about, such as one topic config or one ACL. It can be
+	// empty. The plan of a merge does not repeat an old finding if the merge changes none of these values.
 	settings []plans.Key
 	// newlyAffected are the topics with partitions that are at risk with the plan, but not without it.
 	newlyAffected []string
@@ -124,8 +124,8 @@ type figure struct {
 	value int64
 	// words is the value as the summary shows it.
 	words string
-	// none is the text for the size in a cluster without the problem, such as "0". If it is "", the
-	// summary shows no old value.
+	// none stands for the old value if the problem is new: "0" adds "(0 without this plan)" to the summary.
+	// If it is "", nothing is added.
 	none string
 	// timeLeft is the time until a future problem begins. The problem is also worse if that time is halved.
 	timeLeft time.Duration
@@ -136,7 +136,7 @@ type figure struct {
 func Diagnose(d *config.Desired, s *state.Snapshot) []Finding {
 	found := joinBrokersWithoutLeaders(diagnose(liveCluster(d, s)))
 	return slices.DeleteFunc(found, func(f Finding) bool {
-		// A risk lists only the partitions that no other finding explains.
+		// A risk lists only the partitions that no other finding explains. If it lists none, it says nothing new.
 		isExplainedElsewhere := f.risk != nil && len(f.Partitions) == 0
 		return isExplainedElsewhere || d.IgnoredWarnings.Has(f.Code, f.Topic())
 	})
@@ -204,11 +204,12 @@ func (c Change) copiesTo(brokers []state.BrokerID) bool {
 	}
 	isListed := func(id state.BrokerID) bool { return slices.Contains(brokers, id) }
 	movesOnListed := func(m plans.LogDirMove) bool { return isListed(m.Broker) }
-	copiesToListed := func(c plans.Change) bool { return slices.ContainsFunc(receivers(c.Assignments), isListed) }
+	copiesToListed := func(topic plans.Change) bool { return slices.ContainsFunc(receivers(topic.Assignments), isListed) }
 	return slices.ContainsFunc(c.Plan.LogDirMoves, movesOnListed) || slices.ContainsFunc(c.Plan.Changes, copiesToListed)
 }
 
-// isUnrelatedMerge reports whether the plan belongs to a merge that changes none of the given settings.
+// isUnrelatedMerge reports whether the plan applies only what a merge's commits changed, and they changed none of the
+// given settings. It returns false if no settings are given.
 func (c Change) isUnrelatedMerge(settings []plans.Key) bool {
 	isOfMerge := c.Plan != nil && c.Plan.Scope.ByKeys
 	return isOfMerge && len(settings) > 0 && !slices.ContainsFunc(settings, c.Plan.Scope.HasKey)

@@ -25,7 +25,7 @@ func ineffectiveGrants(c *cluster) (found []Finding) {
 	denials := lists.Filter(c.snapshot.ACLs(), func(acl state.ACL) bool { return acl.Deny })
 	undeclared := undeclaredPrincipals(c)
 	type identity struct{ code, subject string }
-	indexOf := map[identity]int{}
+	indexOf := map[identity]int{} // The values are indexes in found.
 	for i := range c.config.Principals {
 		block := &c.config.Principals[i]
 		meant := usualSpelling(block.Name, undeclared)
@@ -177,7 +177,7 @@ func (c *cluster) lacksTopicOf(acl state.ACL) bool {
 		return false
 	}
 	if d.Mentions(acl.Name) {
-		return true // The topic is declared absent: every other kind of mention is ruled out above.
+		return true // Only an absent_topic block can mention the topic here, since the checks above cover all other cases.
 	}
 	if c.snapshot.IsUnread(state.PartTopic, state.PartTopicList, state.PartReplicas) {
 		return false // The topic may exist, although the snapshot lacks it.
@@ -189,9 +189,9 @@ func (c *cluster) lacksTopicOf(acl state.ACL) bool {
 	return !canCreate
 }
 
-// undeclaredPrincipals returns the principals that have live ACLs but no block. The keys are their names in lower
-// case. A name is left out if a declared principal that differs only in case also has live ACLs, because then both
-// spellings are in use.
+// undeclaredPrincipals returns the principals that have live ACLs but no block, by their names in lower case:
+// "user:app" maps to "User:App". It leaves that one out if a declared "User:app" also has live ACLs, because then both
+// spellings are in use, and neither is a typo.
 func undeclaredPrincipals(c *cluster) map[string]string {
 	declared := map[string]bool{}
 	for i := range c.config.Principals {

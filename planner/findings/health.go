@@ -54,6 +54,7 @@ var healthRules = []struct {
 	}, {
 		code: UnderReplicated, one: "is under-replicated", many: "are under-replicated",
 		holds: func(_ *state.Snapshot, p *state.Partition, _ int) bool {
+			// The first test only saves work for a healthy partition. The second ignores replicas that a move is adding.
 			return len(p.ISR) < len(p.Replicas) && len(p.OutOfSync()) > 0
 		},
 	}, {
@@ -63,6 +64,7 @@ var healthRules = []struct {
 }
 
 func unhealthyPartitions(c *cluster) (found []Finding) {
+	// affected[r] lists the partitions for which healthRules[r] holds.
 	affected := make([][]state.TopicPartition, len(healthRules))
 	for i := range c.snapshot.Topics {
 		t := &c.snapshot.Topics[i]

@@ -39,10 +39,11 @@ func diagnoseInherited(c *cluster, p *plans.Plan) (found []Finding) {
 			continue
 		}
 		t := topicChange{Change: change, cluster: c, before: before, after: after}
-		// A transition computes its new values from a topic's own changes, and here there are none. So take the new
-		// values from the topic after the plan, which already has the new defaults.
+		// The topic's own configs do not change, so both calls pass no changes. The old values come from the topic
+		// before the plan. The new values come from the topic after the plan, which already has the new defaults.
 		t.configs = plans.NewConfigTransition(before, nil, c.inheritance)
 		t.configs.After = plans.NewConfigTransition(after, nil, c.inheritance).After
+		// An inherited change lacks the old values, because the plan does not record them per topic. Fill them in.
 		for i := range t.Config {
 			if value, known := t.configs.Before(t.Config[i].Name); known {
 				t.Config[i].Before = &value

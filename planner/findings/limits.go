@@ -41,6 +41,7 @@ type retained struct {
 	bySize bool
 }
 
+// retainedBy returns how much data a topic would keep under the given limit.
 func retainedBy(limit state.Limit, measured *state.Topic) retained {
 	r := retained{seconds: limit.Seconds}
 	for i := range measured.Partitions {
@@ -120,7 +121,7 @@ func cappedRetention(t *topicChange) {
 		return !p.WriteRate.Known && newLimit.IsReachedBy(t.before.WholeSize(&p))
 	}
 	why := fmt.Sprintf("retention.bytes limits each partition to %s. Raise that limit, too.", byteWords(newLimit.Bytes))
-	const clearlyShorter = 0.9
+	const clearlyShorter = 0.9 // Warn if records stay for less than 90 % of retention.ms.
 	declaredSeconds := min(newLimit.Seconds, longestAge.Seconds())
 	if kept := retainedBy(newLimit, t.before); kept.seconds < clearlyShorter*declaredSeconds {
 		problem := "keeps records for only " + kept.age() + ", although retention.ms rises"

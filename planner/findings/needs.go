@@ -74,8 +74,8 @@ func NeedsOf(d *config.Desired, s *state.Snapshot, p *plans.Plan) Needs {
 			add(c)
 		}
 	}
-	// A forecast needs the rates of all topics on a disk. Compacted topics take seconds to sample, so they are left out
-	// unless a disk is low on space. Only then does the forecast use their rates, to find a surge.
+	// A disk forecast needs the write rates of all topics, not only of those that change. Compacted topics take seconds
+	// to sample, and their rates only serve to detect a sudden rise in writes. So skip them unless a disk is low on space.
 	isLowOnSpace := len(s.BrokersLowOnSpace()) > 0
 	for i := range s.Topics {
 		t := &s.Topics[i]
@@ -92,8 +92,8 @@ func NeedsOf(d *config.Desired, s *state.Snapshot, p *plans.Plan) Needs {
 	return n
 }
 
-// promotesByTraffic reports whether a plan gives leaders back to a demoted broker, and should choose them by their
-// traffic. A plan that also demotes a broker is urgent, so it does not wait for the traffic to be measured.
+// promotesByTraffic reports whether a plan ends the demotion of a broker, and demotes no other. Such a plan uses the
+// traffic to choose the partitions that the broker leads. A demotion is urgent, so it does not wait for a measurement.
 func promotesByTraffic(p *plans.Plan) bool {
 	endsDemotion := func(c plans.Change) bool {
 		return slices.ContainsFunc(c.Assignments, func(a plans.Assignment) bool { return a.EndsDemotion() })

@@ -11,9 +11,9 @@ import (
 
 // This file names the quotas and broker defaults that hinder ballast itself. Kafka applies them to super users, too.
 
-// ownLimits has the lowest value of each limit with which ballast is expected to work. They are estimates, and were
+// minOwnLimits has the lowest value of each limit with which ballast should work. The values are estimates, and were
 // not measured: a run opens a few connections to each broker, and reads the metadata every few seconds.
-var ownLimits = map[string]float64{
+var minOwnLimits = map[string]float64{
 	"request_percentage":           1,
 	"controller_mutation_rate":     1,
 	state.ConnectionRate:           2,
@@ -29,7 +29,7 @@ const minJournalRate = 10_000
 func limitsOfBallast(c *cluster, p *plans.Plan) (found []Finding) {
 	for _, change := range p.Values {
 		for _, v := range change.Values {
-			needed := ownLimits[v.Name]
+			needed := minOwnLimits[v.Name]
 			if c.config.Journal.Backend == config.KafkaJournal && isByteRate(v) {
 				needed = minJournalRate
 			}
@@ -50,8 +50,8 @@ func isByteRate(v plans.ValueEdit) bool {
 	return v.Name == state.ProducerRate || v.Name == state.ConsumerRate
 }
 
-// loweredOwnLimit returns the limit that applies to ballast after an edit. If the edit does not lower that limit, the
-// result is the zero binding, which means unlimited.
+// loweredOwnLimit returns the limit that applies to ballast after an edit. If the edit does not lower that limit, it
+// returns binding{}. The limit() of that is +Inf, so it is never too low.
 func loweredOwnLimit(c *cluster, e state.Entity, v *plans.ValueEdit) binding {
 	if isBrokerDefault := e.Kind() != state.Quotas; isBrokerDefault {
 		before, after := binding{value: v.Before}, binding{value: v.After}

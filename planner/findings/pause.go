@@ -14,7 +14,7 @@ import (
 // assumes that all copies in progress finish. It also names each broker that receives a copy, if its space or the
 // size of the copy is unknown.
 func UnguardedDisks(d *config.Desired, s *state.Snapshot, length time.Duration) (found []Finding) {
-	forecast := state.NewDiskForecast(s, s, d.DiskOf)
+	forecast := state.NewDiskForecast(s, s, d.DiskOf) // There is no plan, so s is both the live and the planned state.
 	var filling []string
 	for _, id := range s.LiveBrokers() {
 		for _, disk := range separateDisks(forecast.Broker(id)) {

@@ -79,7 +79,7 @@ type PlacedBroker struct {
 
 	// Remaining is empty unless the broker drains.
 	Remaining RemainingTopics
-	// Stuck has the partitions that stay on the broker although a user would expect them to change.
+	// Stuck has the partitions that the plan cannot change as declared because of this broker, by reason.
 	Stuck   map[StuckReason][]state.TopicPartition
 	LogDirs PlacedLogDirs
 }

@@ -22,7 +22,7 @@ func incompleteDrains(p *placedPlan) (found []Finding) {
 		}
 		var widenScope string
 		outside := remaining.OutOfScope
-		isMerge := p.plan.Scope.ByKeys
+		isMerge := p.plan.Scope.ByKeys // The plan of a merge covers only the values that its commits changed.
 		if len(outside) > 0 && isMerge {
 			widenScope = fmt.Sprintf("The change is pending until the rules of %s let them move.", phrase.List("%q", outside))
 		} else if len(outside) > 0 {
@@ -234,9 +234,11 @@ func smallDomains(p *placedPlan) (found []Finding) {
 	if p.plan.Summary.ReplicasAdded == 0 {
 		return nil
 	}
-	var named []state.BrokerID
+	var named []state.BrokerID // An earlier finding already names these brokers.
 	for _, d := range p.Domains {
+		// growing are the domain's brokers that gain replicas, except those in named.
 		var growing []state.BrokerID
+		// otherWeight and otherReplicas are sums over the eligible brokers outside of the domain.
 		var domainWeight, otherWeight, otherReplicas float64
 		for i, b := range p.Brokers {
 			if !b.Eligible {

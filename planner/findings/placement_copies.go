@@ -47,7 +47,8 @@ func stuckForeignMoves(p *placedPlan) []Finding {
 		}
 	}
 	found := StuckMoves(p.config, p.live, foreign) // It returns at most one finding.
-	// A plan without a journal cannot tell who has started a move. StarterUnknown is then set for all moves.
+	// A plan without a journal cannot tell who has started a move. StarterUnknown is then set for all moves, so it is
+	// enough to look at the first.
 	if len(found) > 0 && p.plan.InFlight[0].StarterUnknown {
 		found[0].Summary = "A dead broker is the target of the move of " + phrase.List("%s", found[0].Partitions)
 		found[0].Detail = "Such a move cannot finish. If ballast has started it, apply replaces it. " +
@@ -149,7 +150,8 @@ func tightDisks(p *placedPlan) (tight []tightDisk) {
 		b := &p.Brokers[i]
 		written := p.Disks.Broker(row.ID).WrittenIn(p.plan.Estimate.Duration())
 		growth := row.Peak.Bytes - row.Before.Bytes + written
-		isTight := b.WaitsForSpace || b.Free-growth < state.DiskReserve(b.Capacity)
+		left := b.Free - growth
+		isTight := b.WaitsForSpace || left < state.DiskReserve(b.Capacity)
 		isFreeUnknown := b.Free < 0
 		if row.BytesIn == 0 || isFreeUnknown || !isTight {
 			continue
@@ -157,7 +159,7 @@ func tightDisks(p *placedPlan) (tight []tightDisk) {
 		summary := fmt.Sprintf("Low disk space: broker %d has %s free and gets up to %s more",
 			row.ID, phrase.Bytes(b.Free), phrase.Bytes(growth))
 		summary += sentenceIf(written > 0, ", of which producers write %s during the run", phrase.Bytes(written))
-		tight = append(tight, tightDisk{broker: row.ID, left: b.Free - growth, summary: summary})
+		tight = append(tight, tightDisk{broker: row.ID, left: left, summary: summary})
 	}
 	return tight
 }
@@ -240,6 +242,7 @@ func sharedFileSystems(p *placedPlan) (found []Finding) {
 // file system. The argument growth has the peak growth of each log dir, in bytes.
 func sharedFileSystemOf(b *state.Broker, growth []int64) []Finding {
 	for i := range growth {
+		// Take log dir i as the first of a group, and look for the others among the log dirs that follow it.
 		paths, arriving := logDirsLikeFirst(b.LogDirs[i:], growth[i:])
 		free := b.LogDirs[i].Usable.Bytes
 		if len(paths) > 1 && arriving > free {

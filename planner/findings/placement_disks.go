@@ -30,6 +30,7 @@ func (d plannedDisk) percent() float64 {
 	return 100 * float64(d.Planned+d.expected) / float64(d.Capacity)
 }
 
+// isNoticeable reports whether a number of bytes is more than tiny, compared to the size of the disk.
 func (d plannedDisk) isNoticeable(bytes int64) bool { return bytes > state.TinyGrowth(d.Capacity) }
 
 // disksFarApart warns if a plan adds data to the disks, and leaves them far apart. A plan that balances the disks has
@@ -63,7 +64,7 @@ func disksFarApart(p *placedPlan) []Finding {
 	switch {
 	case p.config.Balance == nil:
 		f = f.with(balanceDisks)
-	case p.config.Balance.Uses(config.ByDisk):
+	case p.config.Balance.Uses(config.ByDisk): // The plan does not run the block, or this function would have returned.
 		f.Detail += " This plan leaves out the balance block: apply that afterwards, with -target balance."
 	default:
 		f.Detail += ` To balance bytes, too, add "disk" to the list by in the balance block.`
@@ -73,26 +74,27 @@ func disksFarApart(p *placedPlan) []Finding {
 
 // plannedDisks returns the disks of the eligible brokers whose use after the plan is known.
 func (p *placedPlan) plannedDisks() (disks []plannedDisk) {
-	grown := map[string]bool{}
+	topicGetsPartitions := map[string]bool{}
 	for _, change := range p.plan.Changes {
-		grown[change.Topic] = change.Action == plans.Create || (change.Action == plans.Update && change.Partitions != nil)
+		growsTopic := change.Action == plans.Update && change.Partitions != nil
+		topicGetsPartitions[change.Topic] = change.Action == plans.Create || growsTopic
 	}
-	getsPartitions := p.plan.Summary.TopicsCreate+p.plan.Summary.PartitionsAdded > 0
+	planAddsPartitions := p.plan.Summary.TopicsCreate+p.plan.Summary.PartitionsAdded > 0
 	for i, row := range p.plan.Brokers {
 		d := plannedDisk{Disk: p.Disks.Broker(row.ID), copied: row.BytesIn}
 		isUseKnown := d.Disk != nil && !d.MovesUnknownSizes
 		if !p.Brokers[i].Eligible || !isUseKnown {
 			continue
 		}
-		if getsPartitions {
-			d.expected = growthOf(grown, d.Disk)
+		if planAddsPartitions {
+			d.expected = growthOf(topicGetsPartitions, d.Disk)
 		}
 		disks = append(disks, d)
 	}
 	return disks
 }
 
-// growthOf returns the bytes by which some topics are forecast to grow on a disk, as far as the disk has space.
+// growthOf returns the bytes by which the given topics are forecast to grow on a disk, at most its free space.
 func growthOf(topics map[string]bool, d *state.Disk) (bytes int64) {
 	free := max(0, d.Capacity-d.Planned)
 	for _, growth := range d.Growing(state.ForecastPeriod) {

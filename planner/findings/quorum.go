@@ -23,7 +23,7 @@ const replaceVote = "add another voter and remove this one, " +
 // NoController is the code of the finding about a cluster whose brokers answer, but whose controller does not.
 const NoController = "no_controller"
 
-// MissingController returns the finding NoController if the unread parts of a cluster show that, and otherwise none.
+// MissingController returns the finding NoController if the unread parts of a cluster show that no controller answers.
 // The second result has the parts that are unread for other reasons.
 func MissingController(unread []state.Unread) (found []Finding, others []state.Unread) {
 	s := state.Snapshot{Unread: unread}
@@ -37,7 +37,8 @@ func MissingController(unread []state.Unread) (found []Finding, others []state.U
 			"Brokers that have failed since then still count as alive. " +
 			"Start a majority of the controllers or of ZooKeeper, or check their load and their network.",
 	}
-	// Only the controller lists the moves. If it was unreachable, the error of that read goes on to name its address.
+	// Only the controller lists the moves. If it was unreachable, the reason for that unread part has the form
+	// "no answer from a controller: DETAILS", and the details name its address.
 	moves, _ := s.FindUnread(state.PartReassignments, "")
 	if address, isKnown := strings.CutPrefix(moves.Reason, state.ErrNoController.Error()+": "); isKnown {
 		f.Detail += "\nThe last controller: " + phrase.Safe(address) + "."

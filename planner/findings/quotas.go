@@ -84,8 +84,8 @@ const allClients = ""
 // report traffic by principal.
 func trafficByPrincipal(c *cluster) map[quotaUse]clientTraffic {
 	all := map[quotaUse]clientTraffic{}
-	add := func(t *state.Topic, key string, sum state.Rate, principals []string) {
-		if sum.BytesPerSecond == 0 {
+	add := func(t *state.Topic, key string, topicRate state.Rate, principals []string) {
+		if topicRate.BytesPerSecond == 0 {
 			return
 		}
 		for _, principal := range principals {
@@ -105,7 +105,8 @@ func trafficByPrincipal(c *cluster) map[quotaUse]clientTraffic {
 	return all
 }
 
-// with adds a topic's traffic, divided by shares. The quota key selects writes or reads.
+// with adds one of several equal shares of a topic's traffic: a third if shares is 3. The quota key selects writes or
+// reads. The result uses the same map as t, so it must replace t.
 func (t clientTraffic) with(topic *state.Topic, key string, shares int) clientTraffic {
 	if t.byBroker == nil {
 		t.byBroker = map[state.BrokerID]int64{}
@@ -137,8 +138,8 @@ func quotaInEffect(c *cluster, e state.Entity, v *plans.ValueEdit) string {
 	return sentenceIf(addsToEdit, "%s", words)
 }
 
-// quotaChanges returns the changes of quotas whose effect can be judged. An absent principal has no
-// clients to limit.
+// quotaChanges returns the changes of quotas whose effect can be judged. It skips a change if the live quotas are
+// unknown. It also skips the quotas of an absent_principal block, since that principal has no clients to limit.
 func quotaChanges(c *cluster, p *plans.Plan) []plans.ValueChange {
 	return lists.Filter(p.Values, func(change plans.ValueChange) bool {
 		isOfAbsentPrincipal := change.Cause != "" // Other changes come from the quota's own block, and have no Cause.
@@ -223,7 +224,9 @@ func misspeltQuotas(c *cluster) (found []Finding) {
 		return nil
 	}
 	isCorrect := correctlySpeltPrincipals(c)
-	spellings := map[string]string{} // The keys are each principal's CN and its lower-case name.
+	// spellings finds a correct principal by a loose form of its name. For example, both "user:till" and
+	// "user:cn=till,o=shop" lead to "User:CN=till,O=shop".
+	spellings := map[string]string{}
 	for _, principal := range slices.Sorted(maps.Keys(isCorrect)) {
 		spellings[commonName(principal)] = principal
 		spellings[strings.ToLower(principal)] = principal
@@ -232,6 +235,7 @@ func misspeltQuotas(c *cluster) (found []Finding) {
 		if isCorrect[b.Principal()] {
 			continue
 		}
+		// First correct the case and the spaces. If that gives no correct principal, look for one with the same CN.
 		meant := usualSpelling(b.Principal(), spellings)
 		if !isCorrect[meant] {
 			meant = cmp.Or(spellings[commonName(meant)], meant)

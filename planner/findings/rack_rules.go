@@ -25,23 +25,24 @@ func (r *failureRisk) adviceOnRackRules(t *state.Topic) string {
 	if want == nil {
 		return ""
 	}
-	rules, survivors := &want.Replicas, r.survivorsNeeded(t)
+	rules := &want.Replicas
+	survivorsNeeded := r.survivorsNeeded(t)
 	const tooMany = "Topic %q has too many replicas in one rack because of %s. Change that setting."
 	for _, pin := range rules.Pin {
-		if r.cluster.survivorsOfRackFailure(pin) < survivors {
+		if r.cluster.survivorsOfRackFailure(pin) < survivorsNeeded {
 			return fmt.Sprintf(tooMany, t.Name, "replicas.pin")
 		}
 	}
 	if len(rules.PerRack) > 0 {
-		total, most := 0, 0
+		total, inFullestRack := 0, 0
 		for _, count := range rules.PerRack {
 			total += count
-			most = max(most, count)
+			inFullestRack = max(inFullestRack, count)
 		}
-		if total-most < survivors {
+		if survivors := total - inFullestRack; survivors < survivorsNeeded {
 			return fmt.Sprintf(tooMany, t.Name, "replicas.per_rack")
 		}
-		return ""
+		return "" // per_rack fixes the replicas in each rack, and these counts are safe.
 	}
 	return r.adviceOnAllowedRacks(t, rules)
 }
@@ -61,10 +62,10 @@ func (r *failureRisk) adviceOnAllowedRacks(t *state.Topic, rules *config.Replica
 	if len(attributes) == 0 {
 		return ""
 	}
-	sizes := r.allowedBrokers(rules)
+	brokersPerRack := r.allowedBrokersPerRack(rules)
 	limit := fmt.Sprintf("Topic %q is limited to %s by %s.",
-		t.Name, phrase.Count(len(sizes), "rack"), strings.Join(attributes, " and "))
-	switch needed, isPossible := replicasToSurvive(sizes, r.survivorsNeeded(t)); {
+		t.Name, phrase.Count(len(brokersPerRack), "rack"), strings.Join(attributes, " and "))
+	switch needed, isPossible := replicasToSurvive(brokersPerRack, r.survivorsNeeded(t)); {
 	case !isPossible:
 		return limit + " Allow brokers in more racks."
 	case needed > t.ReplicationFactor():
@@ -73,30 +74,32 @@ func (r *failureRisk) adviceOnAllowedRacks(t *state.Topic, rules *config.Replica
 	return ""
 }
 
-// allowedBrokers is like usableBrokers, but counts only the brokers that a replicas block allows. A broker that is down
-// and whose rack is unknown could be in any rack, so it counts in each.
-func (r *failureRisk) allowedBrokers(rules *config.Replicas) []int {
+// allowedBrokersPerRack counts the brokers that a replicas block allows, for each rack that has any. The result [1, 3]
+// means one broker in one rack, and three in another. Draining and dead brokers do not count. A broker that is down and
+// whose rack is unknown could be in any rack, so it counts in each.
+func (r *failureRisk) allowedBrokersPerRack(rules *config.Replicas) []int {
 	c := r.cluster
-	allRacks := lists.Map(r.impacts, func(impact plans.FailureImpact) string { return impact.Rack })
-	allRacks = lists.SortedUnique(slices.Concat(allRacks, rules.Racks))
-	sizes := map[string]int{}
+	// r.impacts has an entry for each rack of the cluster. The replicas block can name further racks.
+	clusterRacks := lists.Map(r.impacts, func(impact plans.FailureImpact) string { return impact.Rack })
+	allRacks := lists.SortedUnique(slices.Concat(clusterRacks, rules.Racks))
+	counts := map[string]int{}
 	for _, b := range c.snapshot.Brokers {
 		if block := c.config.DeclaredBroker(b.ID); block.Drain || block.Dead {
 			continue
 		}
-		var racks []string
+		var possibleRacks []string
 		if rack := c.rack(&b); rack != "" {
-			racks = []string{rack}
+			possibleRacks = []string{rack}
 		} else if !b.Alive {
-			racks = allRacks
+			possibleRacks = allRacks
 		}
-		for _, rack := range racks {
+		for _, rack := range possibleRacks {
 			if plans.ExcludedBy(c.config, rules, b.ID, rack) == "" {
-				sizes[rack]++
+				counts[rack]++
 			}
 		}
 	}
-	return slices.Sorted(maps.Values(sizes))
+	return slices.Sorted(maps.Values(counts))
 }
 
 // survivorsOfRackFailure returns how many of the given brokers are left after the worst failure of one rack.

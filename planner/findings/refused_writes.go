@@ -41,12 +41,13 @@ func slowRepair(p *placedPlan) []Finding {
 // lowerMinISRAdvice returns sentences that say which min ISR lets topics accept writes at once, and at what price. It
 // returns "" if a lower value helps no topic safely. The map has the min ISR of each topic to consider.
 func lowerMinISRAdvice(d *config.Desired, s *state.Snapshot, minISRs map[string]int) string {
-	advised := map[string]int{}
+	advised := map[string]int{} // This maps a topic to the lower min ISR to suggest.
 	var topics []string
 	for i := range s.Topics {
 		t := &s.Topics[i]
 		value := writableMinISR(s, t, minISRs[t.Name])
-		isJournal := t.Name == d.Journal.Topic // It must not lose records, and a repair can use a local journal.
+		// Never advise a lower min ISR for the journal. It must not lose records, and a repair can use a local journal.
+		isJournal := t.Name == d.Journal.Topic
 		if value > 0 && !isJournal && !mayNeedEligibleLeaders(s, t) {
 			advised[t.Name] = value
 			topics = append(topics, t.Name)

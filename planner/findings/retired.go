@@ -24,9 +24,10 @@ func remainsOfAbsentPrincipals(c *cluster) (found []Finding) {
 		left := lists.Filter(c.snapshot.ACLs(), func(acl state.ACL) bool { return acl.Principal == absent.Name })
 		allowed, denied := plans.SplitDenials(left)
 		f := Finding{Address: plans.AbsentKey(absent.Name).Address, Source: absent.Source, subject: absent.Name}
-		if unknown := lists.Filter(allowed, func(acl state.ACL) bool { return !config.CanDeclare(acl) }); len(unknown) > 0 {
+		undeclarable := lists.Filter(allowed, func(acl state.ACL) bool { return !config.CanDeclare(acl) })
+		if len(undeclarable) > 0 {
 			f.Code = "principal_keeps_access"
-			f.Summary = fmt.Sprintf("Principal %q keeps %s", absent.Name, phrase.List("%s", unknown))
+			f.Summary = fmt.Sprintf("Principal %q keeps %s", absent.Name, phrase.List("%s", undeclarable))
 			f.Detail = "ballast does not know such rules. Remove them with kafka-acls."
 			found = append(found, f)
 		}
@@ -65,7 +66,7 @@ func countGrants(s *state.Snapshot, principal string) int {
 func accessElsewhere(c *cluster) (found []Finding) {
 	revokedFrom := c.granteesThatOnlyLoseAccess()
 	losesAccess := lists.Set(lists.Map(revokedFrom, func(g config.Grantee) string { return g.Principal }))
-	kept := map[string][]state.ACL{}
+	kept := map[string][]state.ACL{} // This maps each of these principals to its remaining ALLOW rules, in any team.
 	keepsAccessInTeam := map[config.Grantee]bool{}
 	for _, acl := range c.snapshot.ACLs() {
 		if !acl.Deny && losesAccess[acl.Principal] {

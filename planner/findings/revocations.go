@@ -49,7 +49,7 @@ func revokedInUse(c *cluster, changes []plans.AccessChange) (found []Finding) {
 			found = append(found, f)
 		}
 		u := UsersOf(t)
-		stopped := map[string][]Group{}
+		stopped := map[string][]Group{} // This maps a principal to its groups that can no longer consume the topic.
 		for _, g := range u.Groups {
 			group := state.Resource{Kind: state.OnGroup, Name: g.Name}
 			if principal := lockedOutPrincipal(before, after, state.OpRead, topic, group); principal != "" {
@@ -68,6 +68,7 @@ func revokedInUse(c *cluster, changes []plans.AccessChange) (found []Finding) {
 					"Its traffic was not measured, so it can have producers.")
 			}
 		}
+		// These principals may still write the topic, but no longer in transactions.
 		for _, principal := range losingTransactions {
 			if u.mayBeWritten(t) && slices.Contains(after.On(topic).NamedPrincipals(state.OpWrite), principal) {
 				add(principal, fmt.Sprintf("can no longer write topic %q in transactions", t.Name),
@@ -98,17 +99,17 @@ func transactionalPrincipals(acls []state.ACL) []string {
 // so the result is "".
 func lockedOutPrincipal(before, after *state.Authorizer, op state.Operation, resources ...state.Resource) string {
 	fit := fitByPrincipal(before, op, resources)
-	hasAll := func(p *state.Authorizer, principal string) bool {
-		return lists.All(resources, func(r state.Resource) bool { return p.On(r).Allow(principal, op) })
+	hasRight := func(acls *state.Authorizer, principal string) bool {
+		return lists.All(resources, func(r state.Resource) bool { return acls.On(r).Allow(principal, op) })
 	}
-	hadRight := func(principal string) bool { return hasAll(before, principal) }
+	hadRight := func(principal string) bool { return hasRight(before, principal) }
 	candidates := lists.Filter(slices.Sorted(maps.Keys(fit)), hadRight)
 	if len(candidates) == 0 {
 		return ""
 	}
 	likeliest := slices.MaxFunc(candidates, func(a, b string) int { return fit[a] - fit[b] })
 	fitsBestAndKeepsRight := func(principal string) bool {
-		return fit[principal] == fit[likeliest] && hasAll(after, principal)
+		return fit[principal] == fit[likeliest] && hasRight(after, principal)
 	}
 	if slices.ContainsFunc(candidates, fitsBestAndKeepsRight) { // That can be the likeliest principal itself.
 		return ""
@@ -135,8 +136,8 @@ func fitByPrincipal(acls *state.Authorizer, op state.Operation, resources []stat
 	return fit
 }
 
-// causeOf returns the change that takes away a principal's access to a topic. It prefers the change that
-// the topic's team has made.
+// causeOf returns the change that takes away a principal's access to a topic, or nil. It prefers the principal's
+// change in the topic's team, then the principal's change in any other team, and then a change of "User:*".
 func causeOf(c *cluster, changes []plans.AccessChange, principal string, topic state.Resource) *plans.AccessChange {
 	var cause *plans.AccessChange
 	for i := range changes {
@@ -145,7 +146,7 @@ func causeOf(c *cluster, changes []plans.AccessChange, principal string, topic s
 			return change
 		case change.Principal == principal:
 			cause = change
-		case change.Principal == state.AnyUser && cause == nil: // The principal's own change is the better cause.
+		case change.Principal == state.AnyUser && cause == nil:
 			cause = change
 		}
 	}

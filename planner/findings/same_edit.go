@@ -25,7 +25,7 @@ func Warnings(found []Finding, ignored config.IgnoredWarnings) []diag.Diagnostic
 		topic, name string
 	}
 	var groups [][]Finding
-	byEdit := map[edit]int{}
+	groupIndex := map[edit]int{}
 	// A risk is a finding about what a failure would do, such as that of a rack. Only risks have newlyAffected topics.
 	// A risk with just one such topic joins the warning about that topic's redundancy, so risks must come last.
 	risksLast := func(a, b Finding) int { return cmp.Compare(len(a.newlyAffected), len(b.newlyAffected)) }
@@ -38,11 +38,11 @@ func Warnings(found []Finding, ignored config.IgnoredWarnings) []diag.Diagnostic
 		}
 		isCausedByEdit := key.name != ""
 		if isCausedByEdit && !ignored.Has(f.Code, f.Topic()) {
-			if i, exists := byEdit[key]; exists {
+			if i, exists := groupIndex[key]; exists {
 				groups[i] = append(groups[i], f)
 				continue
 			}
-			byEdit[key] = len(groups)
+			groupIndex[key] = len(groups)
 		}
 		groups = append(groups, []Finding{f})
 	}
@@ -53,7 +53,8 @@ func Warnings(found []Finding, ignored config.IgnoredWarnings) []diag.Diagnostic
 // that the warning already has.
 func joinFindings(found []Finding) diag.Diagnostic {
 	slices.SortStableFunc(found, func(a, b Finding) int { return cmp.Compare(a.Kind(), b.Kind()) })
-	warning, said := found[0].Warning(), slices.Clone(found[0].addition)
+	warning := found[0].Warning()
+	said := slices.Clone(found[0].addition) // The warning already says what these sentences say.
 	for _, f := range found[1:] {
 		if !slices.Contains(warning.Codes(), f.Code) {
 			warning.OtherCodes = append(warning.OtherCodes, f.Code)

@@ -62,7 +62,7 @@ func (r *failureRisk) canSpread(p *state.Partition, usableBrokers []int) bool {
 	if p.InFlight() || len(p.OutOfSync()) > 0 {
 		return false
 	}
-	counts := make([]int, len(usableBrokers))
+	counts := make([]int, len(usableBrokers)) // These are the partition's replicas in each domain.
 	for _, id := range p.Replicas {
 		if domain, exists := r.domainOf(id); exists {
 			counts[domain]++
@@ -78,8 +78,8 @@ func (r *failureRisk) canSpread(p *state.Partition, usableBrokers []int) bool {
 	return false
 }
 
-// lacksRackRule reports whether a topic is undeclared, and a named defaults block can give it its first rule for
-// replicas.
+// lacksRackRule reports whether a topic is undeclared, is not in unmanaged.exclude, and has no rule for its replicas
+// yet. A new defaults block can give such a topic a rack rule.
 func lacksRackRule(d *config.Desired, topic string) bool {
 	isUndeclaredJournal := topic == d.Journal.Topic && d.Topic(topic) == nil
 	isDeclared := d.Mentions(topic) && !isUndeclaredJournal // Mentions is always true for the journal's topic.

@@ -15,8 +15,8 @@ import (
 // SizeWords describes how much data a topic has, also in tiered storage. An unknown local size counts as 0.
 func SizeWords(t *state.Topic) string { return phrase.Bytes(t.Size().Bytes) + remoteWords(t) }
 
-// remoteWords returns the text that follows a topic's local size, about data that is only in tiered storage. It returns
-// "" if there is no such data.
+// remoteWords returns the text that follows a topic's local size, such as " on the brokers, and an unknown amount in
+// tiered storage". It returns "" if the topic has no data that is only in tiered storage.
 func remoteWords(t *state.Topic) string {
 	amount := "an unknown amount"
 	records, isCounted := t.RemoteRecords()

@@ -36,8 +36,8 @@ func unevenLoad(c *cluster) []Finding {
 	return []Finding{f.with(diag.Remedy{Purpose: "To even out the load", Declare: "balance {}"})}
 }
 
-// unevenLeaders names the broker that is furthest above its share of preferred leaders, if the gap is large. A leader
-// preference makes leaders uneven on purpose.
+// unevenLeaders names the broker that is furthest above its share of preferred leaders, if the gap is large. It
+// returns nil if any topic says where its leaders should be, because leaders are then uneven on purpose.
 func unevenLeaders(c *cluster, brokers []state.Broker) []string {
 	const minFactor, minExcess = 1.5, 10
 	brokers = lists.Filter(brokers, func(b state.Broker) bool { return !c.config.DeclaredBroker(b.ID).NoLeaders })

@@ -57,7 +57,7 @@ func UnreadForPlan(d *config.Desired, s *state.Snapshot, p *plans.Plan) []Findin
 			return !isPlainValue // The blocks of plain values, such as quotas, have their own errors.
 		}
 	})
-	// A cluster that refuses to list its moves is probably a hosted one.
+	// A cluster that refuses to list its moves is probably a hosted one, so add the advice for hosted clusters.
 	isDeniedMoves := func(u state.Unread) bool { return u.What == state.PartReassignments && u.Cause.IsDenial() }
 	found := unreadParts(lists.Filter(unread, isDeniedMoves))
 	for i := range found {
@@ -67,6 +67,7 @@ func UnreadForPlan(d *config.Desired, s *state.Snapshot, p *plans.Plan) []Findin
 	return append(found, unreadParts(others)...)
 }
 
+// unreadParts returns one finding for each group of parts that are unread for the same reason.
 func unreadParts(list []state.Unread) []Finding {
 	type group struct {
 		cause  state.Cause
@@ -102,7 +103,7 @@ func WhyUnread(same ...state.Unread) string {
 // partWords names parts, such as "the configs and the log dirs of broker 3".
 func partWords(list []state.Unread) string {
 	var owners []string
-	// nouns has the names of the parts for each owner.
+	// nouns maps an owner, such as " of broker 3", to the names of its unread parts. The list owners keeps their order.
 	nouns := map[string][]string{}
 	for _, same := range lists.GroupBy(list, func(u state.Unread) state.Part { return u.What }) {
 		owner := ownerWords(same)

@@ -59,7 +59,7 @@ func UsersOf(t *state.Topic) Users {
 		}
 	}
 	if groupsKnown {
-		u.Groups = []Group{}
+		u.Groups = []Group{} // An empty list means "no groups", and nil means "unknown".
 	}
 	names := slices.Concat(slices.Collect(maps.Keys(lags)), slices.Collect(maps.Keys(t.Members)), t.ShareGroups)
 	for _, name := range lists.SortedUnique(names) {

@@ -18,6 +18,7 @@ import (
 // named "User:…". Both mistakes were reproduced on Kafka 4.3. The rule reports nothing unless the
 // configuration declares a quota.
 func ineffectiveQuotas(c *cluster) (found []Finding) {
+	// quotas has the keys and values of each quota: as declared, or as in the cluster if it is not declared.
 	quotas := map[state.Entity]map[string]string{}
 	for _, b := range c.config.Values {
 		if b.Kind() == state.Quotas {

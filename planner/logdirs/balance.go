@@ -50,12 +50,12 @@ func Balance(brokers []*Broker, tolerance float64, budget int64) {
 // that are closed or whose capacity is unknown.
 func (b *Broker) IsEven(tolerance float64) bool {
 	s := b.shares()
-	return !slices.ContainsFunc(s.dirs, func(d *Dir) bool { return s.isOutside(d, tolerance) })
+	return !slices.ContainsFunc(s.dirsToBalance, func(d *Dir) bool { return s.isOutside(d, tolerance) })
 }
 
 // shares has the log dirs of a broker that take part in balancing.
 type shares struct {
-	dirs []*Dir
+	dirsToBalance []*Dir
 	// mean is the used fraction of their total capacity. A log dir has exactly its share if it is that full.
 	mean float64
 }
@@ -65,7 +65,7 @@ func (b *Broker) shares() shares {
 	var used, total float64
 	for _, d := range b.Dirs {
 		if !d.Closed && d.Total > 0 {
-			s.dirs = append(s.dirs, d)
+			s.dirsToBalance = append(s.dirsToBalance, d)
 			used += float64(d.Used)
 			total += float64(d.Total)
 		}
@@ -106,9 +106,9 @@ func newBalancer(b *Broker) *balancer {
 // such a move.
 func (b *balancer) improve(tolerance float64, budget int64) (copied int64, moved bool) {
 	// Try the fullest source and the emptiest target first.
-	slices.SortStableFunc(b.dirs, func(x, y *Dir) int { return cmp.Compare(y.utilization(), x.utilization()) })
-	for i, from := range b.dirs {
-		for _, to := range slices.Backward(b.dirs[i+1:]) {
+	slices.SortStableFunc(b.dirsToBalance, func(x, y *Dir) int { return cmp.Compare(y.utilization(), x.utilization()) })
+	for i, from := range b.dirsToBalance {
+		for _, to := range slices.Backward(b.dirsToBalance[i+1:]) {
 			if !b.isOutside(from, tolerance) && !b.isOutside(to, tolerance) {
 				continue
 			}
@@ -141,6 +141,7 @@ func (b *balancer) pick(from, to *Dir, budget int64) (index int, found bool) {
 
 	firstWorthMoving := countUpTo(replicas, int64(minMoveSize*float64(from.Total)))
 	lastWithinIdeal := countUpTo(replicas, idealSize) - 1
+	// If no replica is both worth moving and within idealSize, this gives the smallest one that is worth moving.
 	index = max(lastWithinIdeal, firstWorthMoving)
 	return index, index < len(replicas) && replicas[index].Size <= maxSize
 }

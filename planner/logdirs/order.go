@@ -77,6 +77,7 @@ func Order(moves []*Move) {
 		t, found = search(moves, planned, takeAnyDir)
 	}
 	if !found {
+		// As a last resort, pack the log dirs of the brokers on which moves had to wait.
 		if packed, fits := search(moves, packTightly(t.waiting), waitForPreferred); fits {
 			t = packed
 		}
@@ -141,6 +142,7 @@ func packTightly(waiting map[*Broker][]*Move) func(*Replica) *Dir {
 	packed := map[*Replica]*Dir{}
 	for b := range waiting {
 		dirs := b.OpenDirs()
+		// Pack chooses all log dirs again, so the space of the planned copies counts as free.
 		free := lists.Map(dirs, func(d *Dir) int64 { return d.FreeAtEnd() + d.received })
 		arriving := lists.Filter(b.Replicas, func(r *Replica) bool { return r.From == nil })
 		for _, r := range arriving {
@@ -160,8 +162,10 @@ type trial struct {
 
 	// started has the moves with copies, in their order.
 	started []*Move
-	chosen  map[*Replica]*Dir
-	growth  map[*Dir]int64
+	// chosen has the log dir of each copy of those moves.
+	chosen map[*Replica]*Dir
+	// growth has the bytes that each log dir has received so far, minus those that have left it.
+	growth map[*Dir]int64
 	// waiting has the moves that lack space on each broker. Once they have all started, the broker stays in the map
 	// with an empty list, so that packTightly still finds it.
 	waiting map[*Broker][]*Move
@@ -209,6 +213,7 @@ func (t *trial) try(m *Move) {
 func (t *trial) retry(at Location) {
 	b, free := at.Broker, t.free(at.Dir)
 	for i, m := range t.waiting[b] {
+		// Fitting here is not enough: the copy may have to wait for its preferred log dir, which choose checks.
 		if b.fits(m.Size, at.Dir, free) && t.choose(m.copyTo(b)) != nil {
 			t.waiting[b] = slices.Delete(t.waiting[b], i, i+1)
 			t.try(m)

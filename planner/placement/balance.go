@@ -25,6 +25,7 @@ func (m *model) balance() (report *BalanceReport, lists []int16) {
 	b := newBalancer(m)
 	overBudget := b.run(m.Balance.MaxCopy - m.balanceBytes())
 	b.redirectForFailures()
+	// b is the balancer of the latest pass, so the loop ends once a pass changes nothing.
 	for pass := 1; pass <= maxPasses && b.changesAnyList(); pass++ {
 		budget := m.Balance.MaxCopy - m.balanceBytes()
 		next := m.afterPlan()
@@ -109,7 +110,7 @@ func (m *model) afterPlan() *model {
 	for b, d := range m.disks {
 		if d.Disk != nil {
 			freeWithoutPlan := d.Free + d.Released
-			freedByPlan := d.freeAtEnd - freeWithoutPlan
+			freedByPlan := d.freeAtEnd - freeWithoutPlan // It is negative if the disk gets fuller.
 			next.disks[b].freeAtEnd += freedByPlan
 			next.disks[b].arriving = d.arriving
 		}

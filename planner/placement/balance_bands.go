@@ -116,6 +116,9 @@ const (
 // center returns the middle of a constraint's band and limit. That is the broker's share, unless
 // the rules keep the broker far from its share. The center then moves just far enough for the band
 // to include the reachable load.
+//
+// Take a share of 100 GB, a tolerance of 10 % and a reachable load of 80 GB. The center is then 84 GB, and the
+// narrow band is 77 to 91 GB.
 func (b *balancer) center(c *constraint, m Measure) float64 {
 	// A narrow band must extend reachMargin beyond the reachable load. The rest of its width is how far the center
 	// can be from that load.

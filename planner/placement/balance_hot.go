@@ -37,13 +37,13 @@ func (b *balancer) searchAroundHotPartitions() (start checkpoint) {
 	b.restore(start)
 	for _, m := range missedGoals {
 		b.tolerateHotPartitions(m)
-		b.triggered[m] = false
+		b.triggered[m] = false // setLimits sets it again if a load is outside of even the widened limit.
 	}
 	b.setLimits()
 	b.setBands(narrowWidths)
 	widenedStart := b.save()
-	otherMeasureNeedsSearch := slices.Contains(b.triggered[:], true)
-	if otherMeasureNeedsSearch {
+	stillNeedsSearch := slices.Contains(b.triggered[:], true)
+	if stillNeedsSearch {
 		b.search(widenedStart)
 	}
 	// Keep the result only if it is closer to the original limits. The widened limits depend on the starting

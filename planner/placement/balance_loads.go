@@ -30,8 +30,10 @@ func (l loads) sum() (sum float64) {
 // matter more than counts.
 var importance = loads{DiskUse: 1, NetworkIn: 1, ReplicaCount: 0.1, NetworkOut: 1, LeaderCount: 0.1}
 
-func (m Measure) isCount() bool    { return m == ReplicaCount || m == LeaderCount }
-func (m Measure) isTraffic() bool  { return m == NetworkIn || m == NetworkOut }
+func (m Measure) isCount() bool   { return m == ReplicaCount || m == LeaderCount }
+func (m Measure) isTraffic() bool { return m == NetworkIn || m == NetworkOut }
+
+// isOfLeader reports whether only leaders add to the measure. That is true of NetworkOut and LeaderCount.
 func (m Measure) isOfLeader() bool { return m >= NetworkOut }
 
 // loadWith returns the load that a partition with the given number of replicas puts on its leader's
@@ -145,6 +147,7 @@ func (b *balancer) capHeavyPartitions() {
 				tolerated := max(b.Balance.Tolerance*share, b.negligible(broker, m))
 				newCap = max(newCap, share+filled*tolerated)
 			}
+			// heaviest counts the partitions with the present cap, so it equals that cap once there is one.
 			if newCap < heaviest[m]*converged {
 				b.loadCap[m] = newCap
 				lowered = true

@@ -7,7 +7,7 @@ import (
 
 // BalanceReport says how even the load is after balancing, and why it is not more even.
 type BalanceReport struct {
-	// PausedFor lists the brokers that have replicas, and are down or refilling. If there are any,
+	// PausedFor lists the brokers that restart, and those with replicas that are down or refilling. If there are any,
 	// only full disks were relieved, and Measures is empty.
 	PausedFor []int16
 	// Measures has an entry for each of Balance.Measures.

@@ -47,6 +47,7 @@ type balancer struct {
 	// full.
 	lackedSpace []bool
 
+	// round counts the calls of stepAll. It varies which items and brokers the search tries.
 	round int32
 	// slopes has, for each broker, how much its penalty grows with one more unit of load.
 	slopes []loads
@@ -112,13 +113,13 @@ func newBalancer(m *model) *balancer {
 // them costs.
 func (b *balancer) collectItems() {
 	total := b.totalLoad()
-	brokers := float64(len(b.usable))
-	var bytes float64
+	brokerCount := float64(len(b.usable))
+	var clusterBytes float64
 	for i := range b.partitions {
-		bytes += float64(b.partitions[i].bytes()) * float64(len(b.partitions[i].brokers))
+		clusterBytes += float64(b.partitions[i].bytes()) * float64(len(b.partitions[i].brokers))
 	}
 	// averageReplica is one replica, as a fraction of an average broker's replicas.
-	averageReplica := brokers / max(1, total[ReplicaCount])
+	averageReplica := brokerCount / max(1, total[ReplicaCount])
 	b.items = make([]item, 0, len(b.partitions))
 	for i := range b.partitions {
 		p := &b.partitions[i]
@@ -130,13 +131,13 @@ func (b *balancer) collectItems() {
 		it := item{partition: p, brokers: p.brokers, load: b.cappedLoad(p), oldLeader: none, index: int32(len(b.items))}
 		for _, m := range b.Balance.Measures {
 			if !m.isCount() {
-				it.relativeLoad = max(it.relativeLoad, it.load[m]*brokers/max(1, total[m]))
+				it.relativeLoad = max(it.relativeLoad, it.load[m]*brokerCount/max(1, total[m]))
 			}
 		}
 		if !p.isNew() {
 			it.oldBrokers = p.Replicas
 			it.oldLeader = p.Replicas[0]
-			relativeSize := float64(p.bytes()) * brokers / max(1, bytes)
+			relativeSize := float64(p.bytes()) * brokerCount / max(1, clusterBytes)
 			it.copyCost = relativeSize + fixedCopyCost*averageReplica
 			it.electionCost = fixedElectionCost * averageReplica
 		}
@@ -150,8 +151,8 @@ func (b *balancer) collectItems() {
 // with a replica that is out of sync is left alone, because apply would have to wait for that
 // replica.
 func (p *partition) canBalance() bool {
-	isImmovable := p.bounds == nil
-	if isImmovable || p.pinned || p.leader == none || p.relievesDisk {
+	noStageCanMove := p.bounds == nil
+	if noStageCanMove || p.pinned || p.leader == none || p.relievesDisk {
 		return false
 	}
 	lags := slices.ContainsFunc(p.OutOfISR, func(b int16) bool { return has(p.brokers, b) })
@@ -161,7 +162,7 @@ func (p *partition) canBalance() bool {
 // run balances the load. The budget is the most bytes that it can copy. It reports whether a larger
 // budget would achieve more.
 //
-// It first searches without a limit, and searches again within the budget only if that result
+// It first searches with an unlimited budget, and searches again within the real one only if that result
 // copies too much. So every budget that is large enough gives the same plan.
 func (b *balancer) run(budget int64) (overBudget bool) {
 	triggered := slices.Contains(b.triggered[:], true)
@@ -246,9 +247,10 @@ func (b *balancer) search(start checkpoint) {
 		}
 		wider := widen(widths, b.excess())
 		cannotWiden := wider == widths
-		outOfReach := cannotWiden || b.isBeyondLimits(b.Balance.Tolerance)
+		// No band is wider than the limit, so widening will not help a load that is far outside of its limit.
+		farOutsideLimit := b.isBeyondLimits(b.Balance.Tolerance)
 		b.restore(start)
-		if outOfReach {
+		if cannotWiden || farOutsideLimit {
 			break
 		}
 		widths = wider
@@ -284,7 +286,7 @@ func (b *balancer) retryShuffled(start checkpoint) bool {
 func (b *balancer) isWorthwhile(start checkpoint) bool {
 	const noMargin = 0
 	if start.clearlyUneven && !b.isBeyondLimits(noMargin) {
-		return true
+		return true // The start was worse than noise can explain, and now all loads are within their limits.
 	}
 	if !b.isCloserToLimits(start) {
 		return false
@@ -304,7 +306,8 @@ func (b *balancer) isWorthwhile(start checkpoint) bool {
 		// The total excess can stay high because of a broker that no step helps. That must not hide a
 		// large gain on another broker.
 		large := b.Balance.Tolerance
-		if gain >= large*importance[m] && b.largestGain(start, m) >= large {
+		isLargeInTotal := gain >= large*importance[m] // The excess, and so gain, is weighted by importance.
+		if isLargeInTotal && b.largestGain(start, m) >= large {
 			return true
 		}
 	}

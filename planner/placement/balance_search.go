@@ -203,13 +203,13 @@ func (b *balancer) raiseMultipliers(ceiling float64) (rose bool) {
 	for _, broker := range b.usable {
 		for _, m := range b.Balance.Measures {
 			c := &b.constraints[broker][m]
-			limit := ceiling * importance[m]
+			ownCeiling := ceiling * importance[m]
 			isNearlyFullDisk := m == DiskUse && b.disks[broker].pressureAtEnd(0) > plentyOfSpace
 			if isNearlyFullDisk {
-				limit *= fullDiskPriority
+				ownCeiling *= fullDiskPriority
 			}
-			if c.distance(c.load) > 0 && c.multiplier < limit {
-				c.multiplier = min(c.multiplier*multiplierGrowth, limit)
+			if c.distance(c.load) > 0 && c.multiplier < ownCeiling {
+				c.multiplier = min(c.multiplier*multiplierGrowth, ownCeiling)
 				rose = true
 			}
 			highest = max(highest, c.multiplier)

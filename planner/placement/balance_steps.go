@@ -32,6 +32,9 @@ func (s step) movesLeader() bool  { return s.newLeader != s.leader }
 
 // addedCopies returns how the step changes the number of copies: by -1, 0 or 1. A copy is a replica on a
 // broker that had none before the plan.
+//
+// Moving an old replica to a new broker gives 1, and moving a copy back to an old broker gives -1. Choosing another
+// new broker for a copy gives 0.
 func (s step) addedCopies() (n int) {
 	if s.wasOn(s.from) {
 		n++
@@ -118,6 +121,7 @@ func (b *balancer) canGain(it *item) bool {
 	cheapestCopy := it.copyCost + b.lowestSlopes.replicaPenaltyBound(load) + leaderArrival
 	for _, broker := range it.brokers {
 		slopes := &b.slopes[broker]
+		// Giving a replica away saves at most the penalty that the slopes predict for getting one.
 		gainsByGivingAway := slopes.replicaPenaltyBound(load) > cheapestCopy
 		gainsByLeading := handover+slopes.leaderPenaltyBound(load) < 0
 		if gainsByGivingAway || gainsByLeading {
@@ -172,14 +176,14 @@ func (f *stepFinder) considerMovesFrom(from int16) {
 	leaveDelta := f.replicaPenalty(it, from, loses)
 	// Returning the replica to one of the item's old brokers needs no copy, so those are tried first.
 	if f.isChanged[it.index] {
-		leaveDelta -= it.replicaCost(from)
+		leaveDelta -= it.replicaCost(from) // If the replica is itself a planned copy, leaving saves that copy.
 		for _, to := range it.oldBrokers {
 			f.considerMove(from, to, leaveDelta)
 		}
 	}
 	copyDelta := leaveDelta + it.copyCost
 	if copyDelta+f.lowestArrivalDelta(&f.lowestSlopes) >= f.bestDelta {
-		return
+		return // Even a target with the lowest slopes could not beat the best step so far.
 	}
 	// If relieving the source does not pay for the copy by itself, only an underloaded target can
 	// make the move a gain.
@@ -313,9 +317,10 @@ func (b *balancer) takeStep(s step) {
 // isAllowed reports whether the partition's rules, the budget and the disks allow a step. If only the target's
 // disk prevents the step, isAllowed also records that in lackedSpace.
 func (b *balancer) isAllowed(s step) bool {
+	// In both cases, a step can only choose other targets for the copies and elections that are planned anyway.
 	if b.onlyFreeSteps || !s.Movable {
 		addsElection := s.movesLeader() && s.leader == s.oldLeader
-		movesOldReplica := s.wasOn(s.from) // In contrast, another target for a planned copy costs nothing.
+		movesOldReplica := s.wasOn(s.from)
 		if addsElection || movesOldReplica {
 			return false
 		}
@@ -448,8 +453,8 @@ func (b *balancer) keepsReplicasSpread(s step) bool {
 	topicReplicas := float64(len(s.topic.partitions) * len(s.brokers))
 	shareByWeight := counts.replicasPerWeight * b.weight(s.to)
 	shareByCapacity := b.constraints[s.to][DiskUse].fraction * topicReplicas
-	limit := b.maxConcentration * max(shareByWeight, shareByCapacity)
-	return float64(counts.replicas[s.to]) <= limit
+	mostBeforeStep := b.maxConcentration * max(shareByWeight, shareByCapacity)
+	return float64(counts.replicas[s.to]) <= mostBeforeStep
 }
 
 // concentrationLimit returns the factor by which a broker can exceed its share of a topic's
@@ -492,7 +497,7 @@ func (b *balancer) keepsLeadersSpread(s step) bool {
 // spreadDelta returns how the cost of a topic's uneven leaders changes if a broker gets or loses one of them.
 // That cost grows with the square of the broker's distance from its share of the topic.
 func (b *balancer) spreadDelta(it *item, broker int16, sign float64) float64 {
-	// With this weight, a leader change pays for itself between brokers that differ by three units.
+	// With this factor, an election pays for itself if one broker leads three units more of the topic than the other.
 	const spreadCost = 0.6
 	// A unit is one leader, or this fraction of the share in a large topic.
 	const spreadUnit = 0.15

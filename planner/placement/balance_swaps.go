@@ -67,7 +67,7 @@ func (b *balancer) swapAll() {
 	}
 }
 
-// swappableItems returns the items that each broker offers in this round.
+// swappableItems returns, indexed by broker, the items that the broker offers for swaps in this round.
 func (b *balancer) swappableItems() [][]*item {
 	out := make([][]*item, len(b.Brokers))
 	for i := range b.items {

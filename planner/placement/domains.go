@@ -89,6 +89,7 @@ func (d *Domains) Unbounded(rf int16) []Bound { return slices.Repeat([]Bound{{Ma
 // are divided only among the racks and sites that have usable brokers. A rack without any gets the
 // same bound as the other racks of its site.
 func (d *Domains) EvenBounds(rf int16, brokersIn []int16) []Bound {
+	// A rack is in use if it has usable brokers. The brokers without a rack take no part in the spread.
 	racksInUse := func(s site) (n int) {
 		for _, rack := range s.racks {
 			if brokersIn[rack] > 0 && rack != d.NoRack() {
@@ -117,7 +118,7 @@ func (d *Domains) EvenBounds(rf int16, brokersIn []int16) []Bound {
 			bounds[rack] = inSite.Split(racks)
 		}
 	}
-	bounds[d.NoRack()] = Bound{Max: rf}
+	bounds[d.NoRack()] = Bound{Max: rf} // The loop may have given NoRack a bound, as if it were a real rack.
 	return bounds
 }
 

@@ -23,9 +23,11 @@ func (m *model) orderFollowers() []int16 {
 }
 
 // orderChangedLists returns all replica lists in one array, and orders the followers of the
-// lists that change anyway. It first orders them for an even number of leaders after a failure. It
-// then reorders the lists of partitions with traffic, for even traffic after a failure. Last, the quietest
-// partitions even out the numbers again.
+// lists that change anyway. It takes three steps:
+//
+//  1. It orders all of these lists for an even number of leaders after a failure.
+//  2. It reorders those with traffic, for even traffic after a failure. That can upset the numbers of leaders.
+//  3. It reorders those with the least traffic, to make the numbers of leaders even again.
 func (m *model) orderChangedLists() []int16 {
 	lists := make([]int16, len(m.brokerOf))
 	var changed, busy []*partition
@@ -78,14 +80,15 @@ func (m *model) orderByCounts(partitions []*partition, lists []int16) {
 	loads := m.loadsAfterFailures(LeaderCount, lists)
 	choices := failoverChoices(partitions, LeaderCount, lists)
 	loads.search(choices, noFixedCost, roundsFor(len(choices), maxRounds))
-	best := slices.Clone(lists)
+	// searchTies changes the lists even in a round that gains nothing. So remember them after each gain.
+	afterLastGain := slices.Clone(lists)
 	tieRounds := min(maxRounds, maxTieVisits/len(choices)) // Each round visits every partition.
 	for round := range tieRounds {
 		if gained := loads.searchTies(choices, round); gained {
-			copy(best, lists)
+			copy(afterLastGain, lists)
 		}
 	}
-	copy(lists, best)
+	copy(lists, afterLastGain)
 }
 
 // forFailover returns the partition as the search sees it, for NetworkOut or LeaderCount. The result's
@@ -124,7 +127,8 @@ func (m *model) failoverMeasure() (Measure, bool) {
 	return 0, false
 }
 
-// hasFailoverChoice reports whether the order of a partition's followers can matter.
+// hasFailoverChoice reports whether a search should order a partition's followers. That takes two followers and a
+// preferred leader that is alive. The cluster must also be small enough to keep each broker's load after each failure.
 func (m *model) hasFailoverChoice(p *partition) bool {
 	return len(p.brokers) > 2 && m.Brokers[p.leader].Alive && canCountPairs(len(m.Brokers))
 }
@@ -133,7 +137,7 @@ func (m *model) hasFailoverChoice(p *partition) bool {
 // preference. Lower ranks are better. If the preferred leader is down, the broker that has taken
 // over from it has the best rank.
 func (m *model) successorRank(p *partition, b int16) int32 {
-	// Both are above every leader rank, which is an int16.
+	// A leader rank is an int16, so lagging and offline replicas rank worse than every healthy one.
 	const lagging, offline = 1 << 16, 1 << 17
 	rank := int32(m.leaderRank(p.topic, b))
 	leadsNow, preferredLeader := b == p.Leader, p.leader
@@ -145,7 +149,7 @@ func (m *model) successorRank(p *partition, b int16) int32 {
 	case leadsNow && !m.Brokers[preferredLeader].Alive:
 		return 0
 	default:
-		return 1 + rank
+		return 1 + rank // Rank 0 is reserved for the case above.
 	}
 }
 
@@ -157,8 +161,8 @@ func (m *model) sortBySuccessorRank(p *partition, list []int16) {
 }
 
 // fixedReorderCost is the cost of reordering a list, which keeps the search from changing many
-// lists for tiny gains. Its unit is failoverLoads.meanPartition. It roughly equals the gain from moving
-// an average partition between brokers that differ by 2 % of their share.
+// lists for tiny gains. It is a multiple of the load of an average partition (failoverLoads.meanPartition).
+// It roughly equals the gain from moving such a partition between brokers that differ by 2 % of their share.
 const fixedReorderCost = 2.5
 
 // reorder changes the order of followers even in lists that could stay as they are, if that lowers
@@ -187,21 +191,21 @@ func (m *model) reorder(measure Measure, lists []int16) {
 	}
 }
 
-// Reordering must lower the peak load by these fractions of the tolerance. gainToStart applies if
-// the plan would otherwise do little. gainToContinue applies once it changes lists anyway.
+// Reordering must lower the peak load by these fractions of the tolerance: by 4 % and 1 % if the tolerance is 10 %.
+// gainToStart applies if the plan would otherwise do little. gainToContinue applies once it changes lists anyway.
 const gainToStart, gainToContinue = 0.4, 0.1
 
 // gainToReorder returns the fraction by which a peak load must fall to justify reordering. A plan
 // that does nothing else needs a larger gain, so that noise in the measured traffic does not cause
 // a plan by itself.
 func (m *model) gainToReorder() float64 {
-	// An order that is best by traffic is up to 12 % worse by the number of leaders. A plan that does
-	// not know the traffic must not undo such an order, so it needs a gain above that.
+	// An earlier plan may have ordered the followers by traffic. Judged by the number of leaders, that order can be
+	// up to 12 % worse than the best one. A plan that does not know the traffic must not undo it, so it needs more gain.
 	const toOverruleTraffic = 0.15
 	tolerance := m.Balance.Tolerance
 	switch {
 	case slices.ContainsFunc(m.partitions, func(p partition) bool { return p.balanced }):
-		// Replicas or leaders move for balance, so the old order is obsolete even if it was made for traffic.
+		// The Balance moves replicas or leaders, so even an order that was chosen by traffic is not worth keeping.
 		return gainToContinue * tolerance
 	case m.Balance.LacksTraffic:
 		return max(toOverruleTraffic, gainToStart*tolerance)
@@ -239,7 +243,8 @@ func lowersPeak(measure Measure, before, after [failureKinds]failoverPeak, fract
 		gain := before[kind].relativeLoad - after[kind].relativeLoad
 		total += gain
 		fallsByFraction := gain > fraction*before[kind].relativeLoad
-		isNoticeable := gain*before[kind].share >= negligible
+		absoluteGain := gain * before[kind].share // This is in leaders, or in bytes per second.
+		isNoticeable := absoluteGain >= negligible
 		if fallsByFraction && isNoticeable {
 			gainsEnough = true
 		}
@@ -247,10 +252,9 @@ func lowersPeak(measure Measure, before, after [failureKinds]failoverPeak, fract
 	return gainsEnough && total > 0
 }
 
-// redirectForFailures changes the target of a copy if that broker would be overloaded once the
-// partition's leader fails. The new target is in the same rack, and must stay within its bands.
-// This is the only help for a partition with two replicas, which has no order of followers to
-// choose.
+// redirectForFailures looks at partitions whose first follower is a new copy. If a failure of the leader would
+// overload that follower, it sends the copy to another broker in the same rack. The move must pass staysInBands.
+// Only this helps a partition with two replicas, which has no order of followers to choose.
 func (b *balancer) redirectForFailures() {
 	measure, ok := b.failoverMeasure()
 	if !ok || b.copiesAtMost(0) { // Without copied bytes, there is nothing to redirect.

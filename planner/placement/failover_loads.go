@@ -17,14 +17,14 @@ const (
 type failoverBroker struct {
 	// weight is the broker's share of the load, relative to other brokers.
 	weight float64
-	// failures has, for each kind, the failure that takes the broker down, as an index into
+	// downIn has, for each kind, the failure that takes the broker down, as an index into
 	// failoverLoads.failures. The entry is none if the broker has no rack or no site.
-	failures [failureKinds]int32
-	alive    bool
+	downIn [failureKinds]int32
+	alive  bool
 	// usable means that the broker is alive and does not drain.
 	usable bool
-	// leads means that the broker should get its share of leaders.
-	leads bool
+	// mayLead means that the broker should get its share of leaders.
+	mayLead bool
 }
 
 // loadsAfterFailures returns the loads after each failure. The measure must be NetworkOut or LeaderCount.
@@ -44,20 +44,20 @@ func (m *model) loadsAfterFailures(measure Measure, lists []int16) *failoverLoad
 		}
 	}
 	for i, b := range m.Brokers {
-		failures := [failureKinds]int32{brokerFails: int32(i), rackFails: none, siteFails: none}
+		downIn := [failureKinds]int32{brokerFails: int32(i), rackFails: none, siteFails: none}
 		if b.Rack != none {
-			failures[rackFails] = first[rackFails] + int32(b.Rack)
+			downIn[rackFails] = first[rackFails] + int32(b.Rack)
 		}
 		// The domains of sites follow those of racks. The last one is for racks in no site, and cannot fail.
 		if site := int(m.siteOf[i]) - m.rackCount; site < len(m.Sites) {
-			failures[siteFails] = first[siteFails] + int32(site)
+			downIn[siteFails] = first[siteFails] + int32(site)
 		}
 		f.brokers = append(f.brokers, failoverBroker{
-			weight:   m.weight(int16(i)),
-			failures: failures,
-			alive:    b.Alive,
-			usable:   b.Alive && !b.Drains,
-			leads:    !b.NoLeaders,
+			weight:  m.weight(int16(i)),
+			downIn:  downIn,
+			alive:   b.Alive,
+			usable:  b.Alive && !b.Drains,
+			mayLead: !b.NoLeaders,
 		})
 	}
 	for i := range m.partitions {
@@ -117,8 +117,8 @@ func (f *failoverLoads) evenLoadAfter(failure int) float64 {
 	var load, weight float64
 	for b, broker := range f.brokers {
 		load += f.baseline[b] + f.failures[failure].added[b]
-		survives := broker.usable && !slices.Contains(broker.failures[:], int32(failure))
-		if survives && broker.leads {
+		survives := broker.usable && !slices.Contains(broker.downIn[:], int32(failure))
+		if survives && broker.mayLead {
 			weight += broker.weight
 		}
 	}
@@ -127,7 +127,7 @@ func (f *failoverLoads) evenLoadAfter(failure int) float64 {
 
 // failureOf returns the failure of one kind that takes a broker down, or nil if there is none.
 func (f *failoverLoads) failureOf(b int16, kind int) *failure {
-	if i := f.brokers[b].failures[kind]; i != none {
+	if i := f.brokers[b].downIn[kind]; i != none {
 		return &f.failures[i]
 	}
 	return nil
@@ -135,8 +135,8 @@ func (f *failoverLoads) failureOf(b int16, kind int) *failure {
 
 // failTogether reports whether one failure of the given kind takes down both brokers.
 func (f *failoverLoads) failTogether(a, b int16, kind int) bool {
-	failure := f.brokers[a].failures[kind]
-	return failure != none && failure == f.brokers[b].failures[kind]
+	failure := f.brokers[a].downIn[kind]
+	return failure != none && failure == f.brokers[b].downIn[kind]
 }
 
 // isOnline reports whether a replica works as long as nothing else fails. A replica that lags
@@ -161,6 +161,7 @@ func (f *failoverLoads) add(p *failoverPartition, sign float64) {
 	load := p.load(len(online))
 	f.baseline[leader] += sign * load
 	successors := f.successorsOf(p, online)
+	// If the leader fails, it loses the partition's load, and its successor takes over.
 	for kind, successor := range successors.brokers {
 		if failure := f.failureOf(leader, kind); failure != nil {
 			failure.added[leader] -= sign * load
@@ -194,7 +195,7 @@ type successors struct {
 // list.
 func (f *failoverLoads) successorsOf(p *failoverPartition, list []int16) successors {
 	next := successors{brokers: [failureKinds]int16{none, none, none}}
-	ofLeader := &f.brokers[list[0]].failures
+	ofLeader := &f.brokers[list[0]].downIn
 	var survivors [failureKinds]int
 	// The loop runs backwards, so the first survivor of the list overwrites all later ones.
 	for _, b := range slices.Backward(list[1:]) {
@@ -202,7 +203,7 @@ func (f *failoverLoads) successorsOf(p *failoverPartition, list []int16) success
 			continue
 		}
 		for kind, failure := range ofLeader {
-			survivesLeader := failure != none && failure != f.brokers[b].failures[kind]
+			survivesLeader := failure != none && failure != f.brokers[b].downIn[kind]
 			if survivesLeader {
 				next.brokers[kind] = b
 				survivors[kind]++
@@ -241,6 +242,9 @@ func (f *failoverLoads) penalty(failure *failure, b int16, extraLoad float64) fl
 
 // penaltyChange returns how the sum of penalties changes if a partition with the given leader gets other
 // successors. The last two arguments are its present and its new successors.
+//
+// Both have the same loads, and have none for the same kinds of failure. The order of the followers
+// changes who takes over, but not how many replicas survive.
 func (f *failoverLoads) penaltyChange(leader int16, present, next successors) (sum float64) {
 	for kind, from := range present.brokers {
 		if to := next.brokers[kind]; to != from {

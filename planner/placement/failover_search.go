@@ -64,7 +64,8 @@ func (f *failoverLoads) takeBestOrder(
 		}
 		return fixedCost
 	}
-	// An order is taken if its delta is below lowest. A tie has a delta of about 0.
+	// delta is how an order changes the sum of penalty and cost. An order is taken if its delta is below lowest.
+	// An equally good order has a delta of about 0, so it passes only if lowest starts just above 0.
 	lowest := -roundingError
 	if takesTies {
 		lowest = roundingError
@@ -91,11 +92,11 @@ func (f *failoverLoads) takeBestOrder(
 // together with the leader, because it is in the same rack or site.
 func (f *failoverLoads) otherOrders(list []int16) iter.Seq[[]int16] {
 	return func(yield func([]int16) bool) {
-		// second and third are the indexes of the replicas that move forward to those places.
+		// The replica at index second moves to the second place. Then the one at index third moves to the third place.
 		for second := 1; second < len(list); second++ {
 			thirdMatters := f.failTogether(list[0], list[second], rackFails) ||
 				f.failTogether(list[0], list[second], siteFails)
-			lastThird := 2 // Index 2 is the third place, so no replica moves there.
+			lastThird := 2 // The loop then runs once, and leaves the third place as it is.
 			if thirdMatters {
 				lastThird = max(2, len(list)-1)
 			}

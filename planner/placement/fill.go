@@ -35,7 +35,7 @@ type filler struct {
 	ofTopic []int32
 	// inDomain has the number of the current partition's replicas in each domain.
 	inDomain []int16
-	// ranOutOfSpace is true if there was a replica for which no broker had enough space.
+	// ranOutOfSpace is true if some copy fits on no allowed broker, or only after other replicas have left.
 	ranOutOfSpace bool
 	// byFreeSpace makes the filler choose brokers by their free space instead of their numbers of
 	// replicas.
@@ -102,17 +102,17 @@ func (f *filler) bestBroker(p *partition, worstRank int16) int16 {
 		for _, brokers := range rotated(g.brokers, p.firstSlot) {
 			for _, b := range brokers {
 				score := f.score(p, b)
-				order := slices.Compare(score[:], bestScore[:])
-				isWorse := best != none && order > 0
+				comparison := slices.Compare(score[:], bestScore[:])
+				isWorse := best != none && comparison > 0
 				if isWorse || !p.canAdd(b) {
 					continue
 				}
 				switch {
-				case best == none || order < 0:
+				case best == none || comparison < 0:
 					best = b
 					bestScore = score
 					ties = 1
-				case ties < maxTies:
+				case ties < maxTies: // The scores are equal, so the broker that shares fewer partitions wins.
 					ties++
 					if f.shared.with(b, p.brokers) < f.shared.with(best, p.brokers) {
 						best = b

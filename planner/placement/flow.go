@@ -25,7 +25,7 @@ type flow struct {
 	// The flowNetwork keeps both up to date.
 	nextUnit []cost
 	lastUnit []cost
-	// blocked has the units that were on a path that broke a rule. relaxArcs must leave them out.
+	// blocked has the units whose move broke a rule together with other moves (see augment). relaxArcs must skip them.
 	blocked map[int32]bool
 
 	// labels has, for each broker, the cheapest known path that gives it one more unit.
@@ -126,6 +126,7 @@ func (f *flow) improve(n flowNetwork) bool {
 			f.augmentDisjointPaths(n)
 			return true
 		}
+		// Here too, augment has blocked a unit, and the next search goes without it.
 	}
 	return false
 }
@@ -155,7 +156,7 @@ func (f *flow) findShortestPaths(n flowNetwork) int16 {
 // findCycle follows the labels backwards from each broker. It returns a broker on a cycle, or none
 // if there is no cycle.
 func (f *flow) findCycle() int16 {
-	firstStamp := f.stamp + 1
+	firstStamp := f.stamp + 1 // Lower stamps are left over from earlier calls.
 	for _, b := range f.nodes {
 		f.stamp++
 		// The walk ends where the path begins, or at a broker that this call has already visited.

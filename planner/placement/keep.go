@@ -12,7 +12,7 @@ import (
 // No other order would keep more replicas. (In mathematical terms, the sets of replicas that can stay
 // form a matroid.) So every plan has to copy at least as many replicas as are missing afterwards.
 func (m *model) keepReplicas() {
-	k := keeper{model: m, inDomain: make([]int16, m.domains.Len())}
+	k := keeper{model: m, inRack: make([]int16, m.domains.Len())}
 	for i := range m.partitions {
 		if p := &m.partitions[i]; !p.fixed {
 			k.chosen = k.chosen[:0]
@@ -27,7 +27,7 @@ func (m *model) keepReplicas() {
 type keeper struct {
 	*model
 	// The other fields are buffers that are reused for each partition.
-	inDomain   []int16          // the number of kept replicas in each rack
+	inRack     []int16          // the number of kept replicas in each rack
 	candidates []presentReplica // the memory for the result of healthiestFirst
 	chosen     []int16          // the memory for selection.brokers
 }
@@ -67,7 +67,7 @@ func (k *keeper) choose(p *partition) (kept selection, neededRank int16) {
 			continue
 		}
 		if !ranked.isWorseThan(unranked) {
-			return ranked, rank
+			return ranked, rank // The ranks come best first, so this is the best one that costs nothing.
 		}
 		// With this rank, fewer replicas stay, or fewer that are in sync. Only a required preference is worth that.
 		isFirstPossibleRank := neededRank == anyRank
@@ -155,17 +155,17 @@ func (k *keeper) healthiestFirst(p *partition) []presentReplica {
 // selectWithinBounds goes through the replicas in their order, and selects each one that still fits
 // within the bounds. Unless reservedRack is none, it leaves room for one new replica in that rack.
 func (k *keeper) selectWithinBounds(p *partition, replicas []presentReplica, reservedRack int16) (out selection) {
-	clear(k.inDomain)
+	clear(k.inRack)
 	if reservedRack != none {
-		k.inDomain[reservedRack]++
+		k.inRack[reservedRack]++
 	}
-	first := len(k.chosen)
+	first := len(k.chosen) // Earlier selections of this partition still use the entries before this index.
 	for _, r := range replicas {
 		rack := k.rackOf[r.broker]
-		if has(out.brokers, r.broker) || !k.fitsInRack(p, k.inDomain, rack) {
+		if has(out.brokers, r.broker) || !k.fitsInRack(p, k.inRack, rack) {
 			continue
 		}
-		k.inDomain[rack]++
+		k.inRack[rack]++
 		k.chosen = append(k.chosen, r.broker)
 		out.brokers = k.chosen[first:]
 		if r.health == leading || r.health == inSync {
@@ -180,8 +180,8 @@ func (k *keeper) selectWithinBounds(p *partition, replicas []presentReplica, res
 // false if neither is possible.
 func (k *keeper) selectWithRank(p *partition, replicas []presentReplica, rank int16) (best selection, ok bool) {
 	admitsFirstReplica := func(rack int16) bool {
-		clear(k.inDomain)
-		return k.fitsInRack(p, k.inDomain, rack)
+		clear(k.inRack)
+		return k.fitsInRack(p, k.inRack, rack)
 	}
 	consider := func(s selection) {
 		if !ok || best.isWorseThan(s) {

@@ -20,7 +20,7 @@ func (m *model) chooseLeaders() {
 		ofAllTopics: make([]int32, len(m.Brokers)),
 		ofTopic:     make([]int32, len(m.Brokers)),
 	}
-	open := make([][]*partition, len(m.topics))
+	openByTopic := make([][]*partition, len(m.topics))
 	for i := range m.partitions {
 		p := &m.partitions[i]
 		if p.fixed && !p.HasStandIn {
@@ -38,10 +38,10 @@ func (m *model) chooseLeaders() {
 			l.setLeader(p, leader)
 		}
 		if isOpen {
-			open[p.topic.index] = append(open[p.topic.index], p)
+			openByTopic[p.topic.index] = append(openByTopic[p.topic.index], p)
 		}
 	}
-	for i, partitions := range open {
+	for i, partitions := range openByTopic {
 		if len(partitions) > 0 {
 			l.spread(&m.topics[i], partitions)
 		}
@@ -121,7 +121,7 @@ func (l *leaderChooser) bestCandidateRank(p *partition) int16 {
 func (l *leaderChooser) initialLeader(p *partition, bestRank int16) (leader int16, isOpen bool) {
 	hasUndemotedCandidate := bestRank < demotedRank
 	if p.HasStandIn && hasUndemotedCandidate {
-		// Among equally good candidates, prefer the live leader, which saves an election.
+		// The flow chooses the leader anew. It starts from the stand-in if it can, since keeping that saves an election.
 		if has(p.brokers, p.Leader) && l.costToLead(p, p.Leader, bestRank) != cannotLead {
 			return p.Leader, true
 		}
@@ -153,6 +153,7 @@ func (l *leaderChooser) rankFor(p *partition, b int16) int16 {
 // leader. bestRank is the partition's bestCandidateRank.
 func (l *leaderChooser) canKeepLeading(p *partition, b, bestRank int16) bool {
 	hasUndemotedCandidate := bestRank < demotedRank
+	// A leader that is down can stay first in the list, unless a demoted broker then leads where another one could.
 	if l.isDown(b) && hasUndemotedCandidate && l.failsOverToDemoted(p) {
 		return false
 	}
@@ -281,14 +282,14 @@ func (l *leaderChooser) move(unit int32, to int16) {
 	p := l.open[unit]
 	from := p.leader
 	l.setLeader(p, to)
-	l.count(to, 1)
+	l.addLeaders(to, 1)
 	if from != none {
-		l.count(from, -1)
+		l.addLeaders(from, -1)
 	}
 }
 
-// count adds n leaders of the topic to a broker.
-func (l *leaderChooser) count(b int16, n int32) {
+// addLeaders adds n to a broker's number of the topic's leaders, and updates its costs in the flow.
+func (l *leaderChooser) addLeaders(b int16, n int32) {
 	l.ofTopic[b] += n
 	l.updateCosts(b)
 }

@@ -48,7 +48,7 @@ func (m *model) levelReplicas() {
 			}
 			return c.topic.Eligible
 		},
-		canMove: func(c openChoice, to int16) bool {
+		canPut: func(c openChoice, to int16) bool {
 			from := *c.broker
 			return c.isFreeMove(from, to) &&
 				m.canMove(c.partition, from, to) &&
@@ -104,7 +104,7 @@ func (l *leaderChooser) levelLeaders() {
 		count:    (*topic).countLeaders,
 		totals:   func(t *topic) topicTotals { return t.leaderTotals },
 		targets:  func(c openChoice) []int16 { return c.brokers },
-		canMove: func(c openChoice, to int16) bool {
+		canPut: func(c openChoice, to int16) bool {
 			if !has(c.brokers, to) {
 				return false
 			}
@@ -130,9 +130,9 @@ type unitKind struct {
 	count    func(t *topic, byBroker []int32)
 	totals   func(t *topic) topicTotals
 	targets  func(c openChoice) []int16
-	// canMove reports whether the rules allow the move, and the move adds no cost.
-	canMove func(c openChoice, to int16) bool
-	move    func(c openChoice, to int16)
+	// canPut reports whether a choice can go to a broker: the rules allow it, and it adds no copy or leader change.
+	canPut func(c openChoice, to int16) bool
+	move   func(c openChoice, to int16)
 }
 
 // leveler moves and swaps open choices as long as that lowers the cost.
@@ -143,9 +143,9 @@ type leveler struct {
 	load []loads
 	// perShare is 1 / share for each broker. So load * perShare is 1 if a broker has exactly its share.
 	perShare []loads
-	// weights makes the measures comparable. It is each measure's importance, divided by the mean share.
-	weights loads
-	// ofTopic is the cache of countsOf.
+	// measureScale makes the measures comparable. It is each measure's importance, divided by the mean share.
+	measureScale loads
+	// ofTopic is the cache of countsOf. It is indexed by topic, and then by broker.
 	ofTopic [][]int32
 }
 
@@ -247,6 +247,7 @@ func (l *leveler) ignoreSmallDifferences(choices []openChoice) {
 	if toBottlenecks > copied/2 {
 		return // The run waits for those brokers anyway, so ignoring the differences saves no time.
 	}
+	// Move each load toward the fair amount, by at most 10 % of it. With a fair 100 GB, 95 counts as 100, and 80 as 90.
 	for _, b := range l.usable {
 		surplus := held[b] - fair[b]
 		limit := small * fair[b]
@@ -321,7 +322,7 @@ func (l *leveler) setShares(m Measure) {
 	}
 	brokers := float64(len(l.usable))
 	total = max(total, smallestShare[m]*brokers)
-	l.weights[m] = importance[m] * brokers / total
+	l.measureScale[m] = importance[m] * brokers / total
 	for _, b := range l.usable {
 		l.perShare[b][m] = totalWeight / (weight(b) * total)
 	}
@@ -353,7 +354,7 @@ func (l *leveler) gain(from, to int16, moved *loads) (sum float64) {
 		// The squared loads change by the moved load times the brokers' difference halfway through the move.
 		source := (l.load[from][m] - moved[m]/2) * l.perShare[from][m]
 		target := (l.load[to][m] + moved[m]/2) * l.perShare[to][m]
-		sum += l.weights[m] * (moved[m]*(source-target) - math.Abs(moved[m])*closeEnough)
+		sum += l.measureScale[m] * (moved[m]*(source-target) - math.Abs(moved[m])*closeEnough)
 	}
 	return sum
 }
@@ -367,13 +368,14 @@ func (l *leveler) pairGain(c *openChoice, to int16) float64 {
 		return 0
 	}
 	from := *c.broker
-	// The counts include this partition itself, once for each of its other replicas.
+	// Compare how many other partitions each of the two brokers shares with the replicas that stay.
+	// The present broker also shares this partition with each of them, which must not count.
 	otherReplicas := int32(len(c.brokers) - 1)
 	sharedBefore := l.shared.with(from, c.brokers) - otherReplicas
-	// The list of brokers still includes the broker that the replica leaves.
+	// c.brokers still includes the broker that the replica leaves, so subtract what the target shares with that one.
 	sharedAfter := l.shared.with(to, c.brokers) - l.shared.with(to, []int16{from})
 	fewer := sharedBefore - sharedAfter
-	return weight * l.weights[ReplicaCount] * l.perShare[to][ReplicaCount] * float64(fewer)
+	return weight * l.measureScale[ReplicaCount] * l.perShare[to][ReplicaCount] * float64(fewer)
 }
 
 // moveToBest moves an open choice to the broker that lowers the cost most, among those that it tries. It reports
@@ -390,12 +392,13 @@ func (l *leveler) moveToBest(c *openChoice, tries int, round int32) bool {
 		if skewChange > bestSkewChange {
 			continue
 		}
+		// skewChange is now 0 or less. A move that makes the topic more even may upset the numbers of replicas.
 		if skewChange == 0 && c.isNew() && l.upsetsCounts(*c.broker, to) {
 			continue
 		}
 		gain := l.gain(*c.broker, to, &c.load) + l.pairGain(c, to)
 		isBetter := skewChange < bestSkewChange || gain > bestGain
-		if isBetter && l.unitKind.canMove(*c, to) {
+		if isBetter && l.canPut(*c, to) {
 			best, bestSkewChange, bestGain = to, skewChange, gain
 		}
 	}
@@ -428,7 +431,7 @@ func (l *leveler) swapWithBest(choices []openChoice, at, tries int, round int32)
 			moved[m] = c.load[m] - other.load[m]
 		}
 		gain := l.gain(from, to, &moved)
-		if gain > bestGain && l.unitKind.canMove(*c, to) && l.unitKind.canMove(*other, from) {
+		if gain > bestGain && l.canPut(*c, to) && l.canPut(*other, from) {
 			best, bestGain = other, gain
 		}
 	}
@@ -451,6 +454,7 @@ func (l *leveler) topicSkewChange(c *openChoice, to int16) int64 {
 func (l *leveler) upsetsCounts(from, to int16) bool {
 	// A broker is far from its share if the difference exceeds both of these limits.
 	const fewReplicas, fraction = 2, 0.05
+	// excess is how far a broker is above its share once it has the added replicas. It is negative below the share.
 	// Both excess and limit return a fraction of the broker's share.
 	excess := func(b int16, added float64) float64 {
 		return (l.load[b][ReplicaCount]+added)*l.perShare[b][ReplicaCount] - 1

@@ -41,7 +41,8 @@ func (c openChoice) isRedirectable() bool {
 
 // redirectCopies is one round of spareFullerDisks. It reports whether any copy got another target.
 func (l *leveler) redirectCopies(copies []openChoice) (redirected bool) {
-	// A mean is never below the emptiest disk. So a disk within lowestLimit cannot be too full, and needs no search.
+	// A disk is too full if it ends more than maxAboveMean above a mean, which is never below the emptiest disk.
+	// So a disk that ends at or below lowestLimit cannot be too full, and its copies are skipped to save time.
 	lowestLimit := l.leastUsed() + maxAboveMean
 	for i := range copies {
 		c := &copies[i]
@@ -58,11 +59,11 @@ func (l *leveler) redirectCopies(copies []openChoice) (redirected bool) {
 	return redirected
 }
 
-// emptierTarget returns the broker to which a copy should go instead, or none. Among the brokers that stay within
-// maxAboveMean, it takes the one that keeps the topic most even.
+// emptierTarget returns another broker for a copy whose present target ends too full, and otherwise none. Among the
+// brokers that would not end too full with the copy, it takes the one that keeps the topic most even.
 func (l *leveler) emptierTarget(c *openChoice) int16 {
 	used := l.disks[*c.broker].usedWith(0)
-	canTake := func(b int16) bool { return l.disks[b].hasCapacity() && l.unitKind.canMove(*c, b) }
+	canTake := func(b int16) bool { return l.disks[b].hasCapacity() && l.canPut(*c, b) }
 	// This test only saves time: the rules are slow to check, and few brokers are much emptier.
 	isMuchEmptier := func(b int16) bool { return l.disks[b].isBelow(used-maxAboveMean) && canTake(b) }
 	if !slices.ContainsFunc(c.topic.Eligible, isMuchEmptier) {
@@ -133,7 +134,8 @@ type redirectedCopy struct {
 // addSpared records in the solution the redirected copies that no later step has changed.
 func (s *Solution) addSpared(m *model) {
 	for _, c := range m.redirected {
-		if !has(c.brokers, c.to) || has(c.brokers, c.from) {
+		stillApplies := has(c.brokers, c.to) && !has(c.brokers, c.from)
+		if !stillApplies {
 			continue
 		}
 		t := &s.Topics[c.topic.index]

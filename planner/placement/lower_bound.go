@@ -14,6 +14,7 @@ func (m *model) copiesBound() int {
 	for i := range m.topics {
 		t := &m.topics[i]
 		clear(before)
+		// forced is the topic's bound, and created counts the replicas of its new partitions.
 		var forced, created int
 		for j := range t.partitions {
 			p := &t.partitions[j]
@@ -84,9 +85,9 @@ func (m *model) forcedCopies(p *partition) int {
 // must arrive: the first broker could as well keep its third replica. If they hold 4, 3 and 0 and
 // end with 3, 2 and 2, two replicas must arrive at the last broker.
 func (m *model) forcedArrivals(t *topic, before, after []int32) (n int) {
-	// The marginal skew is how much unevenness one more replica adds on a broker. For each such skew, lastArrivals
-	// counts the brokers whose last new replica adds that much. A broker that gives up a replica with the same skew
-	// could keep it instead, and so cancels one arrival.
+	// Only the last replica that a broker gains can be a tie. lastArrivals counts these replicas, and its key is the
+	// skew (unevenness) that such a replica adds. A broker that loses replicas could keep one of them instead. If
+	// that adds the same skew, the topic is just as even, and one arrival with that key is not needed.
 	lastArrivals := map[int64]int{}
 	for _, b := range t.Eligible {
 		switch {

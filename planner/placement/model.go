@@ -96,7 +96,7 @@ type partition struct {
 	firstSlot int32
 	// leader is the preferred leader, or none if it is not chosen yet.
 	leader int16
-	// neededRank requires one replica on a broker of this leader rank or a better one.
+	// One replica must be on a broker whose leader rank is neededRank or better (lower). anyRank requires nothing.
 	neededRank int16
 	// fixed means that the first stage does not choose the partition's brokers.
 	fixed bool
@@ -181,6 +181,7 @@ func (m *model) allocate() {
 		for j := range m.Topics[i].Partitions {
 			p := &m.Topics[i].Partitions[j]
 			partitions++
+			// addPartitions gives a partition its slots by RF, Replicas or Pin, so reserve the most of the three.
 			possibleRF := min(int(p.RF), len(m.Brokers))
 			slots += max(possibleRF, len(p.Replicas), len(p.Pin))
 		}
@@ -194,7 +195,7 @@ func (m *model) allocate() {
 func (m *model) addPartitions(t *topic) {
 	first := len(m.partitions)
 	untouched := t.Fixed || t.infeasible != nil
-	usualBounds := map[int16][]Bound{}
+	usualBounds := map[int16][]Bound{} // The bounds that most partitions share, by replication factor.
 	for i := range t.Partitions {
 		p := partition{Partition: &t.Partitions[i], topic: t, id: int32(i), leader: none, neededRank: anyRank}
 		switch {

@@ -17,7 +17,7 @@ type Problem struct {
 	Sites  [][]int16
 	Topics []Topic
 	// Headroom is the free space that a copy needs, as a multiple of its size. A value below 1 counts
-	// as 1. It also decides whether copies should leave state.MinFree on each log dir.
+	// as 1. If it is above 1, copies should also leave state.MinFree free on each log dir.
 	Headroom float64
 	// Balance is nil if replicas move only to meet the rules of their topics.
 	Balance *Balance
@@ -41,7 +41,8 @@ type Broker struct {
 	// KeepsLeaders weakens NoLeaders: the broker gets no new leaders, but keeps the partitions that
 	// it already leads.
 	KeepsLeaders bool
-	// Promoted means that the broker gets its fair share of the first and second positions in its replica lists.
+	// Promoted means that the broker moves forward in the replica lists that it is in. It becomes the preferred
+	// leader, or the first follower, of its fair share of partitions.
 	Promoted bool
 	// Weight is the broker's share of the load, relative to the weights of other brokers. It ranges
 	// from 1 to 10,000.
@@ -76,7 +77,7 @@ type Disk struct {
 // ReplicaDir says in which log dir a broker has a replica.
 type ReplicaDir struct {
 	Broker int16
-	// Dir is an index in Disk.LogDirs. It is -1 if copies cannot count on the space that the replica frees.
+	// Dir is an index in Disk.LogDirs. It is -1 if copies cannot use the space that moving the replica away frees.
 	Dir int16
 }
 
@@ -106,7 +107,7 @@ type Topic struct {
 	// Eligible lists the brokers that can get new replicas of the topic, in ascending order.
 	Eligible []int16
 	// Unusable lists the brokers that the rules allow, but that are down, cordoned or draining. Their
-	// weights still count when each broker's share of the topic is computed.
+	// weights still count toward the total, so that their absence does not change the shares of other brokers.
 	Unusable   []int16
 	RackSpread RackSpread
 	// PerRack has the number of replicas in each rack, for SpreadPerRack.

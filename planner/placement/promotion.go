@@ -15,7 +15,7 @@ const (
 	secondPlace
 )
 
-// promoteBelow is a fraction of a broker's share of places. A broker that has this much needs no further places.
+// A Promoted broker gets more places only if it has less than promoteBelow of its share, such as 89 places of 100.
 // "leaders = true" can stay in the configuration for good, so small differences must not cause a plan.
 const promoteBelow = 0.9
 
@@ -60,6 +60,7 @@ func (m *model) promote(place int, lists []int16) {
 			continue
 		}
 		peers := r.peers(p)
+		// The broker that has the place gains 1 in surplus. Each peer's part of the place is then subtracted.
 		r.countHolder(p, 1)
 		for _, b := range peers {
 			if !p.topic.BalancesLeaders {
@@ -142,7 +143,7 @@ func (r *promoter) countHolder(p *partition, n int32) {
 
 // gain returns by how much the skew of a partition's group falls if broker b gets the place.
 func (r *promoter) gain(p *partition, b int16) int64 {
-	var totals topicTotals
+	var totals topicTotals // A group for the second place spans several topics, so no topic's totals apply to it.
 	if r.place == firstPlace {
 		totals = p.topic.leaderTotals
 	}
@@ -157,9 +158,9 @@ func (r *promoter) ruleAsks(p *partition, b int16) bool {
 	return evensTopic || isPreferredToHolder
 }
 
-// evensShares reports whether the place would go from a broker above its share to one below, without making the leaders
-// of the topic less even. This keeps a place from moving back and forth between brokers. See relievesHolder for
-// the one exception.
+// evensShares reports whether broker b should get the place to come closer to its share. The topic's leaders must not
+// become less even. The holder must be above its own share, so that a place does not move back and forth between
+// brokers. Only a very busy partition can also come from another holder (see relievesHolder).
 func (r *promoter) evensShares(p *partition, b int16) bool {
 	if p.topic.BalancesLeaders {
 		return false
@@ -173,7 +174,7 @@ func (r *promoter) evensShares(p *partition, b int16) bool {
 // relievesHolder reports whether a partition is so busy that its leader should hand it to b, even if that leader has no
 // more than its share of leaders.
 func (r *promoter) relievesHolder(p *partition, b int16) bool {
-	// heavy is a fraction of the leader's traffic.
+	// A partition is heavy if it causes at least this fraction of its leader's traffic.
 	const heavy = 0.2
 	from := r.holder(p)
 	if r.Brokers[from].Promoted {
@@ -200,6 +201,7 @@ func (r *promoter) evensTraffic(p *partition, b int16) bool {
 // handOverBusy makes broker b the leader of wanted partitions as long as that evens out the traffic. It always tries
 // the busiest partition of the busiest broker next. The partitions must be sorted with the quietest first.
 func (r *promoter) handOverBusy(partitions []*partition, b int16, isWanted func(*partition) bool) {
+	// ledBy has the partitions still to try, by their leader. leaders lists the brokers that have any left.
 	ledBy := make([][]*partition, len(r.Brokers))
 	var leaders []int16
 	for _, p := range partitions {

@@ -8,8 +8,8 @@ import (
 	"ballast/state"
 )
 
-// This file frees space on disks that cannot wait for the balance. The search of the second stage prefers a
-// few large copies, which free nothing for hours, and it does not run while a broker is down.
+// This file frees space on disks that cannot wait for the usual balancing. That prefers a few large copies, which
+// free nothing for hours. It is also paused while a broker is down.
 
 // relieveDisks moves small replicas off each disk with less free space than Disk.NeededSoon. If the balance is
 // paused, it also relieves the disks that are nearly full. The copies count against Balance.MaxCopy.
@@ -17,6 +17,7 @@ func (m *model) relieveDisks(isPaused bool) {
 	if !slices.Contains(m.Balance.Measures, DiskUse) {
 		return
 	}
+	// lacking returns how many more bytes a broker must free. It falls with each replica that moves away below.
 	lacking := func(broker int16) int64 {
 		d := &m.disks[broker]
 		if d.Disk == nil || m.Brokers[broker].Restarts {
@@ -75,7 +76,7 @@ func (b *balancer) quickestToMove(from int16, lacking int64) []*item {
 }
 
 // reliefStep returns the step that moves a replica to a broker with plenty of space. It prefers the broker that
-// receives least, so that the copies run in parallel.
+// receives the fewest bytes, so that the copies run in parallel.
 func (b *balancer) reliefStep(it *item, from int16) (best step, found bool) {
 	for _, to := range it.topic.Eligible {
 		canReceive := b.disks[to].Disk != nil && !b.Brokers[to].Refills && !b.Brokers[to].Restarts

@@ -16,6 +16,7 @@ func (m *model) repairsWithoutSpace() map[int][]int32 {
 	if !m.overfillsForRepairs() {
 		return nil
 	}
+	// Start again in a separate model, with only the replicas that stay. Then add the repairs one by one.
 	trial := newModel(m.Problem)
 	trial.keepReplicas()
 	f := filler{
@@ -39,8 +40,8 @@ func (m *model) repairsWithoutSpace() map[int][]int32 {
 	for _, p := range repairs {
 		beforeRepair := slices.Clone(p.brokers)
 		f.complete(p)
-		// A full disk would stop far more partitions than one repair protects. Only an outage justifies
-		// using up the reserve.
+		// A full disk would stop far more partitions than one repair protects. So only a partition that
+		// refuses writes can use up the disk's reserve.
 		mustKeepReserve := !p.Repair.Unwritable
 		if !trial.copiesFit(p, mustKeepReserve) {
 			trial.assignAll(p, beforeRepair)

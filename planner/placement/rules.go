@@ -167,8 +167,8 @@ func (m *model) boundsOf(t *topic, p *Partition) (bounds []Bound, brokersIn []in
 			m.domains.Add(brokersIn, m.rackOf[b], 1)
 		}
 	}
-	// A broker whose replica is lost cannot be used. A lost replica is dropped if a lower replication factor makes it
-	// unnecessary. Its broker must not count for the spread, so it is subtracted before the bounds are computed.
+	// A broker whose replica is lost cannot be used, so the next two loops subtract it. If a lower replication factor
+	// drops that replica, the spread must ignore the broker. So it is subtracted before the bounds are computed.
 	for _, b := range p.Lost {
 		if t.isEligibleFor(p, b) && p.IsDropped(b) {
 			m.domains.Add(brokersIn, m.rackOf[b], -1)
@@ -230,6 +230,7 @@ func (m *model) firstInfeasible(t *topic) *Infeasible {
 	if t.Fixed {
 		return nil
 	}
+	// Partitions without bounds of their own differ only in their RF, so one check covers all with that RF.
 	checkedRF := int16(none)
 	for i := range t.Partitions {
 		p := &t.Partitions[i]

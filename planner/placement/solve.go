@@ -63,9 +63,10 @@ func (p *partition) appendOrdered(out []int16) []int16 {
 	if p.keepsList() {
 		return append(out, p.Replicas...)
 	}
-	for _, list := range [][]int16{{p.leader}, p.Replicas, p.brokers} {
+	leader, oldBrokers, newBrokers := []int16{p.leader}, p.Replicas, p.brokers
+	for _, list := range [][]int16{leader, oldBrokers, newBrokers} {
 		for _, b := range list {
-			if has(p.brokers, b) && !has(out, b) {
+			if has(newBrokers, b) && !has(out, b) {
 				out = append(out, b)
 			}
 		}
@@ -119,7 +120,7 @@ func (s *Solution) count(m *model, p *partition, list []int16) {
 		return
 	}
 	s.Copies += p.copies()
-	if m.firstAlive(list, none) == p.Leader {
+	if newLeader := m.firstAlive(list, none); newLeader == p.Leader {
 		return
 	}
 	s.LeaderMoves++

@@ -82,13 +82,14 @@ type packing struct {
 func (k *packing) charge(p *Partition, b int16, bytes int64) {
 	k.isPacked = false
 	i := slices.IndexFunc(p.LogDirs, func(r ReplicaDir) bool { return r.Broker == b })
-	if isPresent := i >= 0; isPresent {
-		if dir := p.LogDirs[i].Dir; dir != none { // With none, copies cannot count on the space of this replica.
+	if hasLogDir := i >= 0; hasLogDir {
+		// Dir is none if copies cannot use the space that the replica frees. Its space is then not tracked.
+		if dir := p.LogDirs[i].Dir; dir != none {
 			k.free[dir] -= bytes
 		}
 		return
 	}
-	// The replica is a copy, which has no log dir yet.
+	// The replica is a copy, which has no log dir yet. Add its size to the sorted list, or remove it from there.
 	k.copied += bytes
 	at, _ := slices.BinarySearch(k.copies, p.bytes())
 	if bytes > 0 {
@@ -248,7 +249,7 @@ func (m *model) pressureWith(p *partition, b int16, when moment) pressure {
 	if d.Disk == nil || p.bytes() == 0 {
 		return d.pressureAtEnd(0)
 	}
-	const noHeadroom = 1 // Headroom is a multiple of the size of the copy.
+	const noHeadroom = 1 // A copy needs its size times the headroom, so 1 asks for no extra space.
 	switch {
 	case !d.fits(p.bytes(), m.Headroom):
 		return full
@@ -264,7 +265,7 @@ func (m *model) pressureWith(p *partition, b int16, when moment) pressure {
 //
 //   - A replica that returns to its old broker needs no copy, so it only has to fit.
 //   - A copy must fit, and its target must not end with a higher pressure than its source has.
-//   - If the replica was on its source before the plan, it could stay there. Its target must then keep state.MinFree.
+//   - If the replica was on its source before the plan, the copy is optional. It must then leave state.MinFree free.
 func (m *model) hasSpace(p *partition, from, to int16, when moment) bool {
 	if p.wasOn(to) {
 		return m.disks[to].pressureAtEnd(p.bytes()) < full

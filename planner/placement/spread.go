@@ -60,9 +60,10 @@ func (s *spreader) spread(t *topic) bool {
 		return false
 	}
 	s.prepare(t)
-	onlyMovesWithinRacks := len(s.displaced) == 0 && s.hasOneReplicaPerRack(t)
+	hasNothingToReturn := len(s.displaced) == 0 // This must be read first, since the greedy moves add to the list.
+	isSimpleCase := hasNothingToReturn && s.hasOneReplicaPerRack(t)
 	byMoves := s.moveGreedily()
-	if onlyMovesWithinRacks && !t.lackedSpace {
+	if isSimpleCase && !t.lackedSpace {
 		// Any broker of a rack can take any replica in that rack, so the greedy result is already
 		// optimal.
 		return byMoves
@@ -114,8 +115,9 @@ func (m *model) hasOneReplicaPerRack(t *topic) bool {
 	isLoose := func(b Bound) bool { return b.Min != b.Max || b.Max > 1 }
 	for i := range t.partitions {
 		p := &t.partitions[i]
+		mayExcludeBrokers := len(p.Lost) > 0 || p.Urgent // Such a partition may not be allowed on all eligible brokers.
 		hasLooseBound := p.bounds != nil && slices.ContainsFunc(p.bounds[:m.rackCount], isLoose)
-		if len(p.Lost) > 0 || p.Urgent || hasLooseBound {
+		if mayExcludeBrokers || hasLooseBound {
 			return false
 		}
 	}
@@ -188,8 +190,8 @@ func (s *spreader) updateCosts(b int16) {
 	s.invalidateHeads(b)
 }
 
-// accepts reports whether the second broker can take the partition's replica from the first. The caller
-// must have checked that the rules allow the second broker's group. If only disk space prevents the move,
+// accepts reports whether the partition's replica can move between two brokers. The caller must have
+// checked that the rules allow the target's rack and leader rank. If only disk space prevents the move,
 // accepts also sets the topic's lackedSpace.
 func (s *spreader) accepts(p *partition, from, to int16) bool {
 	if !p.canAdd(to) {
@@ -256,6 +258,7 @@ func (s *spreader) isLegal(slot int32) bool {
 // relaxArcs offers each broker the cheapest replica that it can take, as an arc of the flow. Most
 // brokers of a group can take the same replica, so it is looked up once per group.
 func (s *spreader) relaxArcs() {
+	// A cached head could be a slot that the flow has blocked since.
 	if len(s.flow.blocked) != s.blockedSeen {
 		s.blockedSeen = len(s.flow.blocked)
 		for _, b := range s.flow.nodes {
@@ -267,14 +270,14 @@ func (s *spreader) relaxArcs() {
 		if from == none {
 			continue
 		}
-		c := s.head(g, from)
-		p := s.partitionAt(c.slot)
+		cheapest := s.head(g, from)
+		p := s.partitionAt(cheapest.slot)
 		for _, to := range s.topic.groups[g].brokers {
-			if !s.flow.shortensPath(from, to, &c.cost) {
+			if !s.flow.shortensPath(from, to, &cheapest.cost) {
 				continue // If the cheapest arc into the group does not help this broker, no other arc does.
 			}
 			if s.accepts(p, from, to) {
-				s.flow.relax(from, to, c.slot, &c.cost)
+				s.flow.relax(from, to, cheapest.slot, &cheapest.cost)
 			} else {
 				s.relaxArcsTo(g, sources, to)
 			}
@@ -312,7 +315,7 @@ func (s *spreader) findSources(g int) (all []int16, cheapest int16) {
 // relaxArcsTo is the slow path of relaxArcs, for a broker that cannot take its group's cheapest
 // replica. From each of the sources, it offers the cheapest replica that this broker can take.
 func (s *spreader) relaxArcsTo(g int, sources []int16, to int16) {
-	// Pressure grades how full a disk is. If even the smallest partition causes too much, the source can give nothing.
+	// A source is skipped if even the smallest partition would make the target's disk too full for a move from there.
 	leastPressure := s.pressureWith(s.smallest, to, s.fitsAt())
 	for _, from := range sources {
 		if !s.disks[from].canGiveTo(leastPressure) {
@@ -348,7 +351,7 @@ func (s *spreader) relaxReturnArcs(p *partition) {
 			if mustStay || !s.canMove(p, from, to) || !s.accepts(p, from, to) {
 				continue
 			}
-			arcCost := cost{changeCount: -1}
+			arcCost := cost{changeCount: -1} // The copy to the source is no longer needed.
 			if p.wasOn(from) {
 				// One old replica stays in place of another, which saves no copy.
 				arcCost = cost{disruption: p.disruption(from) - p.disruption(to)}

@@ -31,7 +31,7 @@ func (s *spreader) moveGreedily() (moved bool) {
 		s.move(best.slot, best.to)
 		moved = true
 		for g := range moves {
-			// The rules can now forbid the move of another replica of the same partition.
+			// The move above can make the rules forbid a cached move of another replica of the same partition.
 			slot := moves[g].slot
 			isForbidden := slot != none && !s.canGive(g, s.brokerOf[slot], slot)
 			if s.affects(from, g) || s.affects(best.to, g) || isForbidden {

@@ -51,9 +51,10 @@ func (s *spreader) enqueueAll(p *partition) {
 // enqueue queues a replica for the groups that it can go to, if it can move at all.
 func (s *spreader) enqueue(p *partition, slot int32) {
 	b := s.brokerOf[slot]
-	needsExtraCopy := p.wasOn(b) // A replica that is new on b must be copied or created anyway.
-	mustStay := needsExtraCopy && !s.topic.mustBeEven
-	if mustStay || !p.allows(b) {
+	moveAddsCopy := p.wasOn(b) // Moving a replica that is new on b adds none: it must be copied or created anyway.
+	mustStay := moveAddsCopy && !s.topic.mustBeEven
+	isExempt := !p.allows(b) // The replica stays although b is not eligible, for example while b is down.
+	if mustStay || isExempt {
 		return
 	}
 	e := entry{key: sortKey(p.moveCost(b), slot), slot: slot}

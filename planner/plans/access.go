@@ -133,8 +133,8 @@ func (o *stepBuilder) addGrants(changes []AccessChange) {
 // DENY rule is deleted only after the ALLOW rules that it can limit.
 //
 // Revocations do not wait for steps that copy data: a leaked password must not stay useful until a
-// drain ends. To keep waits_for short, only the first revocation waits for the earlier steps, and
-// the other revocations wait for the first.
+// drain ends. To keep waits_for short, only the first revocation waits for the steps in
+// quickStepIDs. The other revocations wait for the first.
 func (o *stepBuilder) addRevocations(changes []AccessChange) {
 	stepsBefore := len(o.steps)
 	firstRevocationID := stepsBefore + 1
@@ -152,10 +152,10 @@ func (o *stepBuilder) addRevocations(changes []AccessChange) {
 			revoke(c.Grantee, allowed, grants)
 		}
 	}
-	earlier := slices.Concat(grants, o.stepsOf(Revoke))
+	grantsAndRevokedAllows := slices.Concat(grants, o.stepsOf(Revoke))
 	for _, c := range changes {
 		if _, denied := SplitDenials(c.Revocations); denied != nil {
-			revoke(c.Grantee, denied, earlier)
+			revoke(c.Grantee, denied, grantsAndRevokedAllows)
 		}
 	}
 }

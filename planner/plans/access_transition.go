@@ -67,7 +67,8 @@ func NewAccessTransition(p *Plan, live *state.Snapshot) *AccessTransition {
 		if r.Kind == state.OnTopic && live.Topic(r.Name) != nil {
 			t.showsUnprotected = true
 		}
-		isJournal := r.Name == p.Journal.Topic // Its records come from ballast, and say nothing about other clients.
+		// Only ballast writes to the journal, so its records do not show that other clients have access.
+		isJournal := r.Name == p.Journal.Topic
 		if !t.SeemsOpen && !isJournal {
 			t.SeemsOpen = hasClients(live, r)
 		}
@@ -100,7 +101,7 @@ func hasClients(live *state.Snapshot, r state.Resource) bool {
 	return t != nil && !t.Internal && t.Size().Bytes > 0
 }
 
-// Cause returns the first change that affects one of the Resources.
+// Cause returns the first change that affects r, which must be one of the Resources.
 func (t *AccessTransition) Cause(r state.Resource) *AccessChange {
 	return t.changeOf[t.changed.On(r)[0]]
 }
@@ -115,8 +116,8 @@ type lostRight struct {
 
 // lostRights returns those of the operations that a principal loses on a resource, once for each host and cause.
 //
-// The argument isOpen says to assume that everyone can use a resource without ACLs. Any first ACL then ends that
-// access. Revoking a resource's last ACL counts as a loss even then, because the assumption may be wrong.
+// With isOpen, it assumes that a resource without ACLs is open to everyone, so adding the first ACL can remove rights.
+// It never assumes that revoking the last ACL opens a resource, because isOpen may be wrong.
 func (t *AccessTransition) lostRights(
 	principal string, r state.Resource, isOpen bool, operations ...state.Operation,
 ) (lost []lostRight) {
@@ -149,8 +150,8 @@ func restrictsAttempt(changed state.ACL, try state.Attempt, aclsAfter state.Reso
 	return (addsDeny || revokesAllow) && changed.Matches(try)
 }
 
-// certainFor returns the ACLs without the grants that might not work for a host. Older brokers do not support address
-// ranges, so a grant for a range cannot safely replace another grant.
+// certainFor returns all DENY rules, and the ALLOW rules that name exactly this host or all hosts. It leaves out an
+// ALLOW for an address range that contains the host, because older brokers do not support ranges.
 func certainFor(host string, acls state.ResourceACLs) state.ResourceACLs {
 	return lists.Filter(acls, func(acl state.ACL) bool {
 		return acl.Deny || acl.Host == host || acl.Host == state.Wildcard

@@ -155,8 +155,8 @@ type Assignment struct {
 	// Interim is Before in another order, with an in-sync replica first. It is set if the leader must change at once,
 	// without waiting for a copy. For [1 2 3] -> [2 3 4], a demote step can submit [2 3 1] and elect broker 2.
 	Interim []state.BrokerID `json:"interim,omitempty"`
-	// Handover means that Interim only shortens the run: the new leader sends the copy, instead of a broker
-	// that has too much to send.
+	// Handover means that Interim is set only to speed up the run. The old leader has too much to send, so the
+	// leader in Interim sends the copy instead.
 	Handover bool `json:"handover,omitempty"`
 	// FirstStage is a list between Before and After, to which apply moves the partition first. It is set if the
 	// partition refuses writes, and only some of the copies are needed to restore them. For [1 2 3] -> [1 4 5], it

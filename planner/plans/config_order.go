@@ -30,9 +30,8 @@ func splitConfigs(changes []ConfigChange, reclaimFirst bool) (early, late []Step
 		case state.IsRetentionKey(c.Name):
 			afterMoves = retentionDeletes && !reclaimFirst
 		case c.Name == state.UncleanElection:
-			// The change loses data only if partitions are offline. It must then come first,
-			// because those partitions cannot move until they have a leader.
-			hasOfflinePartitions := c.LosesData()
+			hasOfflinePartitions := c.LosesData() // This key loses data only if partitions are offline.
+			// Offline partitions cannot move until they have a leader, so the change must then come first.
 			afterMoves = strings.EqualFold(after, "true") && !hasOfflinePartitions
 		}
 		if afterMoves {

@@ -56,7 +56,8 @@ func (c *Change) RetentionLeftDifferent(want *config.Topic, live *state.Topic) s
 		if declared == Absent && topicconfig.IsForeignKey(name, want.IgnoreConfig) {
 			continue // ballast does not manage this config.
 		}
-		if !ConfigKey(c.Topic, name).Same(Override(live, name), declared) {
+		isAsDeclared := ConfigKey(c.Topic, name).Same(Override(live, name), declared)
+		if !isAsDeclared {
 			return name
 		}
 	}

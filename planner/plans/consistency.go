@@ -46,7 +46,7 @@ func (c *Change) checkAction() error {
 // checkAssignments checks that the assignments are sorted by partition. It also checks that the assignments
 // of new partitions match the counts in c.Partitions.
 func (c *Change) checkAssignments() error {
-	count := cmp.Or(c.Partitions, &BeforeAfter{})
+	count := cmp.Or(c.Partitions, &BeforeAfter{}) // If the number does not change, 0 -> 0 allows no new partitions.
 	if c.Hosted {
 		failsToGrow := c.Action != Delete && c.Partitions != nil && count.After <= count.Before
 		if len(c.Assignments) > 0 || failsToGrow {

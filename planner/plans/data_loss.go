@@ -128,7 +128,7 @@ func (t ConfigTransition) lostToNewPolicy() (loss RecordLoss) {
 		return RecordLoss{{Rule: LossUnknown}}
 	}
 	if mayGain("delete") {
-		// Retention had no effect without "delete".
+		// Retention had no effect without "delete", so both of its limits count as lowered from noLimit.
 		loss = append(t.beyondLimit(state.RetentionMs, noLimit), t.beyondLimit(state.RetentionBytes, noLimit)...)
 		for i := range loss {
 			loss[i].EvenLatest = true // Unlike compaction, retention also deletes the latest record of a key.

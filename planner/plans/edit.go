@@ -243,10 +243,10 @@ func (e Edit) withConfig(k *ConfigChange) Edit {
 func (a *Assignment) edits(e Edit, yield func(Edit) bool) bool {
 	partition := strconv.Itoa(int(a.Partition))
 	e.Assignment = a
-	// Each copy needs an entry in Causes. So far e.Causes has one entry, the topic. If that is enough, keeping the
-	// list saves an allocation.
-	needsOwnCauses := len(a.Causes) > 0 || a.Copies() > 1
-	if needsOwnCauses {
+	// So far e.Causes has only the topic's address. For at most one copy and no other cause, chargedTo would
+	// allocate the same list again.
+	needsNewCauses := len(a.Causes) > 0 || a.Copies() > 1
+	if needsNewCauses {
 		e.Causes = a.chargedTo(e.Address)
 	}
 	if len(a.After) < len(a.Before) && !slices.Contains(e.Causes, e.Address) {
@@ -264,7 +264,7 @@ func (a *Assignment) edits(e Edit, yield func(Edit) bool) bool {
 	if len(a.Before) == 0 {
 		return true // A new partition has no leader to change.
 	}
-	// An assignment that only elects has yielded nothing so far. It always gets an edit of its leader.
+	// Every assignment needs an edit. So one that only elects gets an edit of its leader, even if the leader stays.
 	keepsLeader := a.LeaderBefore == a.After[0]
 	if keepsLeader && !onlyElects {
 		return true

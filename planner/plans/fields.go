@@ -62,9 +62,10 @@ type FieldInfo struct {
 	// of two commits.
 	IsDerived bool
 
-	// canConflict is true if somebody could change the value in the cluster by hand. canMove is true if the field
-	// can change the replicas or leaders of existing partitions.
-	canConflict, canMove bool
+	// canConflict is true if the declared value is stored in the cluster, where somebody could change it by hand.
+	canConflict bool
+	// canMove is true if the field can change the replicas or leaders of existing partitions.
+	canMove bool
 	// isNamedByItem is true if messages name a key by its item alone, such as "retention.ms".
 	isNamedByItem bool
 }
@@ -140,8 +141,8 @@ func (k Key) Setting() string {
 	return ""
 }
 
-// Target returns the narrowest -target that has the key, such as "topic.orders:retention.ms" or "broker.4". A
-// setting matches only if its topic exists.
+// Target returns the narrowest -target that has the key, such as "topic.orders:retention.ms" or "broker.4".
+// A target that names a setting of a topic works only if the topic already exists.
 func (k Key) Target() string {
 	if setting := k.Setting(); setting != "" {
 		return string(k.Address) + ":" + setting

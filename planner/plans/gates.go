@@ -21,20 +21,20 @@ var GatesBeforeMoves = []string{GateBrokersAlive, GateInSync, GateDiskSpace}
 // Gates returns the gates that guard the moves of a plan. It leaves out those that are turned off, or that lack
 // the facts to check every move.
 func (p *Plan) Gates() (gates []string) {
-	copies := p.Summary.ReplicasAdded > 0 || len(p.LogDirMoves) > 0
+	copiesData := p.Summary.ReplicasAdded > 0 || len(p.LogDirMoves) > 0
 	lacksDiskFacts := p.Estimate.UnknownSizes > 0 ||
 		slices.ContainsFunc(p.Diagnostics, func(d diag.Diagnostic) bool { return d.Code == "disk_unchecked" })
-	if copies {
+	if copiesData {
 		gates = append(gates, GateBrokersAlive)
 	}
 	if p.MovesReplicasOrLeaders() && p.waitsForSync() {
 		gates = append(gates, GateInSync)
 	}
-	if copies && !lacksDiskFacts {
+	if copiesData && !lacksDiskFacts {
 		gates = append(gates, GateDiskSpace)
 	}
 	isThrottled := p.Apply.BytesPerSecond > 0
-	if copies && isThrottled && p.Apply.MaxWriteDelay > 0 {
+	if copiesData && isThrottled && p.Apply.MaxWriteDelay > 0 {
 		gates = append(gates, GateWriteDelay)
 	}
 	return gates

@@ -25,7 +25,8 @@ type InheritedLoss struct {
 // right to list.
 const hiddenTopics = "(hidden topics)"
 
-// LaterTopics is an entry in a list of topic names. It stands for the topics that are newer than a review's snapshot.
+// LaterTopics is an entry in a list of topic names. It stands for the topics that are created after the review of a
+// pull request has taken its snapshot.
 const LaterTopics = "(later topics)"
 
 // String returns the loss as the object of a sentence: `records older than 1 day in topic "orders"`.
@@ -120,8 +121,9 @@ func (c *ValueChange) addInheritingTopic(t *state.Topic, own *Change, inheritanc
 	}
 }
 
-// inheritedEdit returns the edit of a config's default. It returns nil if there is none, or if the topic has an
-// override after its own change. A topic whose configs are unknown is assumed to inherit every default.
+// inheritedEdit returns the edit of the default that a topic inherits as the config key. It returns nil if that
+// default does not change, or if the topic overrides it once own is applied. A topic whose configs are unknown is
+// assumed to inherit every default.
 func (c *ValueChange) inheritedEdit(t *state.Topic, own *Change, key string) *ValueEdit {
 	source := t.Config[key].Source
 	if planned := own.Changed(key); planned != nil {
@@ -183,13 +185,14 @@ func (v *ValueEdit) addLoss(topic string, loss RecordLoss) {
 // The snapshot must be complete, and include the entity's values. topicChanges is as in FindInheritingTopics.
 func (c *ValueChange) UnconsentedLosses(live *state.Snapshot, topicChanges []Change) (sentences []string) {
 	values, _ := live.ValuesOf(c.Entity)
-	now := ValueChange{Entity: c.Entity, Values: c.Pending(values)}
-	shown := slices.Clone(now.Values) // This keeps the plan's losses, which the next line replaces with the live ones.
+	// planned[i] and now.Values[i] are the same edit. The first has the plan's losses, the second gets the live ones.
+	planned := c.Pending(values)
+	now := ValueChange{Entity: c.Entity, Values: slices.Clone(planned)}
 	now.FindInheritingTopics(live, topicChanges)
 	for i, v := range now.Values {
 		for _, lost := range v.Losses {
 			lost.Topics = lists.Filter(lost.Topics, func(topic string) bool {
-				hasConsent := c.AllowDataLoss && shown[i].showsLoss(topic, lost.Loss)
+				hasConsent := c.AllowDataLoss && planned[i].showsLoss(topic, lost.Loss)
 				return !hasConsent
 			})
 			if len(lost.Topics) > 0 {

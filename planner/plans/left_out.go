@@ -45,5 +45,6 @@ func (p *Plan) CanApply() bool {
 	if !p.Errored {
 		return true
 	}
+	// If Errored is set but no diagnostic explains it, the plan must not run either.
 	return len(p.LeftOut()) > 0 && !slices.ContainsFunc(p.Diagnostics, StopsPlan)
 }

@@ -29,6 +29,7 @@ func Lockouts(p *Plan, live *state.Snapshot, isByTeam func(config.Grantee) bool)
 	t := NewAccessTransition(p, live)
 	all := slices.Concat(t.ballastLockouts(isByTeam), t.brokerLockouts(), t.firstClusterACLLockouts())
 	haveSameCode := func(a, b diag.Diagnostic) bool { return a.Code == b.Code }
+	// A change can take many rights. Its errors hide its warnings, and a code that repeats in a row is reported once.
 	for _, ofChange := range lists.GroupBy(all, func(d diag.Diagnostic) string { return d.Address }) {
 		if diag.HasErrors(ofChange) {
 			ofChange = lists.Filter(ofChange, diag.IsError)
@@ -47,14 +48,14 @@ func (t *AccessTransition) brokerLockouts() (found []diag.Diagnostic) {
 		const isOpen = false // firstClusterACLLockouts covers a cluster that allows access by default.
 		all = append(all, t.lostRights(principal, state.WholeCluster, isOpen, state.OpClusterAction)...)
 	}
-	for _, same := range lists.GroupBy(all, func(l lostRight) state.ACL { return l.cause }) {
-		names := slices.Compact(lists.Map(same, func(l lostRight) string { return l.Principal }))
-		why := same[0].sentence(fmt.Sprintf("%q", names[0])) +
+	for _, lostToACL := range lists.GroupBy(all, func(l lostRight) state.ACL { return l.cause }) {
+		names := slices.Compact(lists.Map(lostToACL, func(l lostRight) string { return l.Principal }))
+		why := lostToACL[0].sentence(fmt.Sprintf("%q", names[0])) +
 			". Brokers that log in as this principal need that permission, unless they are super users."
 		if len(names) > 1 {
 			why += " The same goes for " + phrase.List("%q", names[1:]) + "."
 		}
-		found = append(found, clusterLockout(t.changeOf[same[0].cause], why))
+		found = append(found, clusterLockout(t.changeOf[lostToACL[0].cause], why))
 	}
 	return found
 }
@@ -174,7 +175,8 @@ func (t *AccessTransition) isAdminByACL(principal string) bool {
 	return t.Before.On(state.WholeCluster).Allow(principal, state.OpAlter)
 }
 
-// provesOpen reports whether a principal that seems to need ACLs has seen a topic that has none.
+// provesOpen reports whether the snapshot proves that the cluster is open. It does if the principal that took it is
+// probably no super user, and could still see a topic that has no ACL.
 func (t *AccessTransition) provesOpen(principal string) bool {
 	tookSnapshot := slices.Contains(t.live.Access.Reader, principal)
 	return t.isAdminByACL(principal) && tookSnapshot && t.showsUnprotected
@@ -193,9 +195,10 @@ func (t *AccessTransition) realLossFilter(principal string) func(lostRight) bool
 	mayRelyOnOpen := t.mayRelyOnOpenAccess()
 	return func(l lostRight) bool {
 		if isAdmin || l.cause.Principal == principal {
-			return true
+			return true // An ACL applies to the principal, and a super user would need none.
 		}
-		// An ACL that does not match the attempt can take the right away only by being the resource's first.
+		// The principal may have the right only because the cluster is open. A DENY rule ends that, and so does the
+		// resource's first ACL. If the cause does not even match the attempt, it must be such a first ACL.
 		isFirstACL := !l.cause.Matches(l.Attempt)
 		return mayRelyOnOpen && (l.cause.Deny || isFirstACL)
 	}

@@ -58,16 +58,17 @@ func (l RecordLoss) covers(other RecordLoss) bool {
 }
 
 // isPartOf reports whether every record that r describes is also part of the given loss.
-func (r LostRecords) isPartOf(all LostRecords) bool {
-	if all.Rule == LossUnknown {
+func (r LostRecords) isPartOf(whole LostRecords) bool {
+	if whole.Rule == LossUnknown {
 		return true
 	}
 	// The lost records lie between To and From. So lowering 10 days to 7 is a part of lowering 30 days to 5.
-	startsWithin := all.From == nil || (r.From != nil && *r.From <= *all.From)
-	endsWithin := r.To >= all.To
-	addsPartitions := slices.ContainsFunc(r.Partitions, func(p int32) bool { return !slices.Contains(all.Partitions, p) })
-	addsLatest := r.EvenLatest && !all.EvenLatest
-	return r.Rule == all.Rule && startsWithin && endsWithin && !addsPartitions && !addsLatest
+	startsWithin := whole.From == nil || (r.From != nil && *r.From <= *whole.From)
+	endsWithin := r.To >= whole.To
+	isExtra := func(partition int32) bool { return !slices.Contains(whole.Partitions, partition) }
+	addsPartitions := slices.ContainsFunc(r.Partitions, isExtra)
+	addsLatest := r.EvenLatest && !whole.EvenLatest
+	return r.Rule == whole.Rule && startsWithin && endsWithin && !addsPartitions && !addsLatest
 }
 
 // String returns the loss as the object of a sentence, such as "records older than 7 days", or "".

@@ -43,6 +43,7 @@ func TemporaryMinISRFor(c *Change, s *state.Snapshot, minISR int) *TemporaryMinI
 		}
 		p := &t.Partitions[a.Partition]
 		replicas := p.Target()
+		// If the partition already heads for a.After, apply has done the cancel and started the new move.
 		replacesRunningMove := a.Origin != nil
 		mustStillCancel := replacesRunningMove && !state.SameSet(replicas, a.After)
 		if mustStillCancel {

@@ -54,11 +54,11 @@ type stepBuilder struct {
 	// lastDeletion is the step that all moves wait for if reclaim_first is set. It is 0 if there is
 	// none.
 	lastDeletion int
-	// uncordons has the step that removes each broker's cordon.
+	// uncordons has the id of the step that removes each broker's cordon.
 	uncordons map[state.BrokerID]int
-	// demotions has the demote step of each topic.
+	// demotions has the id of each topic's demote step.
 	demotions map[string]int
-	// reassigns has the reassign steps so far.
+	// reassigns has the ids of the reassign steps so far.
 	reassigns []int
 }
 
@@ -147,7 +147,7 @@ func (s *Step) submitsListWith(id state.BrokerID) bool {
 // addCordonsAndDemotions adds the demotions, and the steps that set or remove cordons. Kafka refuses every
 // replica list that names a cordoned broker. So cordons are removed first, and are set after the demotions
 // that they would block. A drain does not wait for its broker's cordon to be set.
-func (o *stepBuilder) addCordonsAndDemotions(brokers []Broker, demotions []Step) {
+func (o *stepBuilder) addCordonsAndDemotions(brokers []Broker, demotionSteps []Step) {
 	var cordonsAfterDemotions []Step
 	for _, b := range brokers {
 		s := Step{Kind: Cordon, Address: BrokerAddress(b.ID), Broker: &b.ID, Cordon: b.Cordons}
@@ -156,17 +156,17 @@ func (o *stepBuilder) addCordonsAndDemotions(brokers []Broker, demotions []Step)
 			continue
 		case !*b.Cordons: // The step removes the cordon.
 			o.uncordons[b.ID] = o.add(s)
-		case len(demotions) > 0:
+		case len(demotionSteps) > 0:
 			cordonsAfterDemotions = append(cordonsAfterDemotions, s)
 		default:
 			o.add(s)
 		}
 	}
-	for _, s := range demotions {
+	for _, s := range demotionSteps {
 		o.demotions[s.Topic] = o.add(s, slices.Collect(maps.Values(o.uncordons))...)
 	}
 	for _, cordon := range cordonsAfterDemotions {
-		blocked := lists.Filter(demotions, func(s Step) bool { return s.Reorders(*cordon.Broker) })
+		blocked := lists.Filter(demotionSteps, func(s Step) bool { return s.Reorders(*cordon.Broker) })
 		o.add(cordon, lists.Map(blocked, func(s Step) int { return o.demotions[s.Topic] })...)
 	}
 }
@@ -262,7 +262,7 @@ func (o *stepBuilder) addUpdate(c *Change, moving []*InFlight) {
 		// The late changes were validated only in combination with the early ones.
 		last.need(earlyID)
 		if last.Changed(state.MinISRConfig) != nil {
-			last.need(reassignID)
+			last.need(reassignID) // A higher min.insync.replicas could stop producers if the new replicas are missing.
 		}
 		o.add(last, reassignID)
 	}
@@ -327,6 +327,8 @@ func reassignmentOf(topic string, a *Assignment, running *InFlight) (m Move, isN
 	if reordersRunningMove || returnsToOldOrder {
 		m.Before = a.Interim
 	}
+	// The step must wait for a wanted reassignment even if the list stays the same. addReassign sees to that only for
+	// partitions without a demotion.
 	isAwaited := reordersRunningMove && running.Wanted
 	changesList := len(m.Before) > 0 && !slices.Equal(m.Before, m.After)
 	return m, isAwaited || changesList
@@ -353,7 +355,8 @@ func needsElection(a *Assignment, moving []*InFlight) bool {
 		// The demotion elects the leader, and must not wait for the end of the copy.
 		return false
 	}
-	// While a move runs, a.Before is its target. If the target lacks the current leader, the move removes that leader.
+	// While a move runs, a.Before is its target. If the target lacks the current leader, Kafka picks another one when
+	// that move ends. So even a plan that ends with the current leader must elect it again.
 	leaderIsLeaving := isMoving && !slices.Contains(a.Before, a.LeaderBefore)
 	return a.LeaderBefore != a.LeaderAfter || leaderIsLeaving
 }

@@ -145,8 +145,8 @@ type Broker struct {
 	Drains bool `json:"drains,omitempty"`
 	// Dead is true if the replicas must leave because the broker has dead = true.
 	Dead bool `json:"dead,omitempty"`
-	// KeepsCordon is true if the broker has drain = true, even outside of the scope, unless it is known not to
-	// support cordons. Apply restores a lifted cordon only if KeepsCordon is true.
+	// KeepsCordon is true if the broker should stay cordoned because it has drain = true, even outside of the scope.
+	// It is false if the broker is known not to support cordons. Apply restores a lifted cordon only if it is true.
 	KeepsCordon bool `json:"keeps_cordon,omitempty"`
 	// LiftsCordon is true if apply can lift the broker's cordon while demotions reorder its partitions.
 	LiftsCordon bool `json:"lifts_cordon,omitempty"`

@@ -29,14 +29,15 @@ func (p *Plan) Remainder(live *state.Snapshot) []Unmet {
 			continue
 		}
 		if e.Assignment != nil && e.Assignment.EndsDemotion() {
-			u.State = Exempt // A broker's share of leaders is never drift.
+			u.State = Exempt // The edit only gives a broker its share of leaders back, which never counts as drift.
 		}
 		conflictsWithDeletion := u.State == Conflict && e.Change != nil && e.Change.isGoneFrom(live)
 		if conflictsWithDeletion && !p.asksForTopic(&e) {
-			u.State = Exempt // A deleted topic has left every broker.
+			u.State = Exempt // Only a drain or the balance wanted the edit, and a deleted topic needs no move.
 		}
 		add(u, e.Key, e.Causes...)
 	}
+	// A reassignment that the plan only waits for has no edit, so check its result here.
 	for _, m := range p.InFlight {
 		tp := state.TopicPartition{Topic: m.Topic, Partition: m.Partition}
 		if m.Wanted && !p.assigns(tp) {
@@ -76,8 +77,10 @@ func (p *Plan) assigns(tp state.TopicPartition) bool {
 	return c != nil && c.Assignment(tp.Partition) != nil
 }
 
-// correctForDrain corrects a remainder if a draining broker is empty after all, or keeps more replicas than planned.
+// correctForDrain returns the remainder, adjusted to what a draining broker really holds. It removes the entry for
+// the drain if the broker is empty after all. It adds one if the broker got new replicas after the plan was made.
 func (b *Broker) correctForDrain(live *state.Snapshot, remainder []Unmet) []Unmet {
+	// A replica that is still moving away keeps the broker from being empty, but does not count as staying.
 	var staying []state.TopicPartition
 	isEmpty := true
 	for tp, p := range live.Partitions {
@@ -166,7 +169,7 @@ func (e *Edit) compareAssignment(live *state.Snapshot) Unmet {
 	case e.Field == FieldLeaders && ofReplicas.isNone():
 		hasOtherLeader := live.Partition(tp).Leader != a.After[0]
 		return unmetIf(hasOtherLeader, Temporary, "%s is not led by its preferred leader", tp)
-	case e.Field == FieldReplicas, onlyElects:
+	case e.Field == FieldReplicas, onlyElects: // With onlyElects, no other edit would report wrong replicas.
 		return ofReplicas
 	}
 	return Unmet{} // The partition also has an edit of its replicas, which reports the difference.

@@ -40,12 +40,12 @@ type RunningMove struct {
 func (m RunningMove) ReplacementBy(after []state.BrokerID) Replacement {
 	target := m.Target()
 	added := state.Without(m.Adding, m.Removing)
-	kept := lists.Filter(added, func(id state.BrokerID) bool { return slices.Contains(after, id) })
+	keptCopies := lists.Filter(added, func(id state.BrokerID) bool { return slices.Contains(after, id) })
 	// The new list keeps the result of the move if it has all that the move adds, and nothing that the move removes.
-	keepsResult := len(kept) == len(added) && !state.Overlap(m.Removing, after)
-	stillCopying := state.CountWithout(kept, m.ISR)
-	needsFinishedCopy := stillCopying < len(kept) // A cancel would discard that copy.
-	canCancel := len(m.Inherited) == 0 && !needsFinishedCopy
+	keepsResult := len(keptCopies) == len(added) && !state.Overlap(m.Removing, after)
+	stillCopying := state.CountWithout(keptCopies, m.ISR)
+	hasFinishedCopy := stillCopying < len(keptCopies) // The new list needs that copy, and a cancel would discard it.
+	canCancel := len(m.Inherited) == 0 && !hasFinishedCopy
 	// The move is a repair if it is still copying to online brokers, and removes no replica that is online.
 	removesOnlyOffline := !slices.ContainsFunc(m.Removing, m.IsOnline)
 	isRepairing := stillCopying > 0 && m.allOnline(added) && removesOnlyOffline
@@ -54,10 +54,10 @@ func (m RunningMove) ReplacementBy(after []state.BrokerID) Replacement {
 	// The cases go from the cheapest way to the last resort.
 	switch {
 	case keepsResult && m.allOnline(droppedFromTarget):
-		return FinishFirst // Finishing wastes no copy, and delays no repair.
+		return FinishFirst // No copy is wasted. The new move replaces no offline replica, so it can wait.
 	case keepsResult && isRepairing:
 		return FinishFirst // A second copy would only slow the repair down. A Retarget can follow the repair.
-	case len(kept) == 0 && canCancel:
+	case len(keptCopies) == 0 && canCancel:
 		return CancelFirst // The new list needs none of the move's copies.
 	case addsAndDrops:
 		return Retarget

@@ -15,14 +15,14 @@ type Scope struct {
 	// Addresses is sorted, and has a meaning only if Limited is true.
 	Addresses []Address `json:"addresses,omitempty"`
 
-	// ByKeys limits the plan further, to the single declared values in Keys. A merge uses that to
-	// apply only what its commits changed.
+	// ByKeys limits the plan further, to the single declared values in Keys. No address is then in the scope as a
+	// whole. A merge uses that to apply only what its commits changed.
 	ByKeys bool `json:"by_keys,omitempty"`
-	// Keys is sorted. Without ByKeys, it has the settings that -target names. An address with such keys is
-	// then limited to them, and the other Addresses are in the scope as a whole.
+	// Keys is sorted. If ByKeys is false, it has the settings that -target names. With "topic.orders:retention.ms",
+	// the plan changes only that config of "orders". An address without keys is in the scope as a whole.
 	//
 	// A key of placement rules (FieldReplicas or FieldLeaders) applies to the whole topic, so its Item is "".
-	// In a key of the replication factor, Item is "" or one partition.
+	// In a key of the replication factor, Item is the number of one partition, or "" for all of them.
 	Keys []Key `json:"keys,omitempty"`
 	// Unmoved lists the topics whose partitions stay on their brokers, sorted. The planner narrows the scope in this
 	// way so that a topic that cannot move does not block a drain of all the others.
@@ -51,7 +51,8 @@ func (s Scope) HasKey(key Key) bool {
 // only those.
 func (s Scope) HasAll(a Address) bool { return !s.ByKeys && s.Has(a) && len(s.KeysOf(a)) == 0 }
 
-// WithSettings returns a limited scope that also has the given keys, but nothing else at their addresses.
+// WithSettings returns a scope with the Addresses of s as a whole, plus the given keys. For example, adding the key
+// of retention.ms of "orders" does not add the rest of that topic. s must be limited, and must have no Keys.
 func (s Scope) WithSettings(keys []Key) Scope {
 	// A key would narrow an address that the scope already has as a whole.
 	atNewAddresses := lists.Filter(keys, func(k Key) bool { return !s.Has(k.Address) })

@@ -22,7 +22,7 @@ func Stale(p *Plan, live *state.Snapshot) []string {
 		s.checkTopic(&p.Changes[i])
 	}
 	s.checkLogDirs()
-	if s.placesReplicas { // checkTopic has set it.
+	if s.placesReplicas { // The calls of checkTopic above work this out.
 		s.checkBrokers()
 	}
 	return append(s.found, StaleValues(p, live)...)
@@ -89,6 +89,7 @@ func (s *staleCheck) checkTopic(c *Change) {
 	case c.Action == Delete:
 		return // The step itself checks the topic's size, right before it deletes.
 	case t == nil && c.Action == Create:
+		// The topic is still to be created. The plan has chosen its brokers, unless the cluster places replicas itself.
 		s.placesReplicas = s.placesReplicas || !c.Hosted
 	case t == nil:
 		s.report(subject, "an existing topic", "deleted")

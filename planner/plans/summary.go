@@ -92,10 +92,10 @@ func (s *Summary) count(e *Edit) {
 		s.TopicsCreate += oneIf(e.After == Present)
 		s.TopicsDelete += oneIf(e.After == Absent)
 	case FieldReplicationFactor:
-		// The edits of FieldReplicas count the replicas.
+		// Nothing to add: the case FieldReplicas counts the replicas that a new factor adds or removes.
 	case FieldPartitions:
-		// The edits of FieldReplicas count new partitions. But there are no such edits if the cluster places
-		// the replicas itself.
+		// Usually the case FieldReplicas counts each new partition. A hosted cluster places the replicas
+		// itself, so its topics have no such edits, and their new partitions are counted here.
 		if e.Change.Hosted {
 			s.PartitionsAdded += e.Change.Partitions.After - e.Change.Partitions.Before
 		}
@@ -158,7 +158,7 @@ func (p *Plan) Work() map[Address]*Work {
 			if isTopicsOwnBlock {
 				work.Change = e.Change
 			}
-			// Causes begins with one entry for each copy.
+			// Causes[i] is the cause of copy i. Any causes after the last copy add no bytes.
 			if causesCopy := i < e.Copies; causesCopy {
 				work.Copies++
 				work.Bytes += e.CopySize.Bytes

@@ -47,8 +47,9 @@ func (u Unmet) Fails() bool { return u.State != Temporary && u.State != Exempt }
 
 // String returns a sentence without a full stop, such as `broker 4: it still has replicas of "orders"`.
 func (u Unmet) String() string {
+	// Some entries also name what differs, as in `topic "orders": retention.ms` or `topic "orders": partitions`.
 	if Fields[u.Field].isNamedByItem || u.Field == FieldPartitions {
-		return u.Words() + ": " + u.Reason
+		return u.Key.Words() + ": " + u.Reason
 	}
 	return u.Address.Words() + ": " + u.Reason
 }
@@ -60,7 +61,7 @@ func (p *Plan) IsIncomplete() bool { return slices.ContainsFunc(p.Unmet, Unmet.F
 func (p *Plan) UnmetAddresses() []Address {
 	failing := lists.Filter(p.Unmet, Unmet.Fails)
 	addresses := lists.Map(failing, func(u Unmet) Address { return u.Address })
-	return Only(addresses...).Addresses
+	return Only(addresses...).Addresses // Only sorts the addresses, and removes duplicates.
 }
 
 // StillHasReplicas is the reason of an unfinished drain. It is a format for the result of PartitionWords.

@@ -57,8 +57,8 @@ func intValue(value *string) int {
 	return topicconfig.IntValue(*value)
 }
 
-// These are the codes of errors about a change of a plain value. Unlike with most errors, the plan still
-// lists the change. So a drift report is complete in spite of them.
+// These are the codes of errors about a change of a plain value. Most errors keep their change out of the
+// plan, but these do not. So a drift report still shows that the value differs.
 const (
 	// ValueRefused means that Kafka would refuse the value.
 	ValueRefused = "value_refused"
@@ -156,7 +156,7 @@ func (c *ValueChange) Conflict(live map[string]string) string {
 func (c *ValueChange) Pending(live map[string]string) (pending []ValueEdit) {
 	for _, v := range c.Values {
 		v.Before = ValueIn(live, v.Name)
-		now, planned := v.Own()
+		now, planned := SetOrAbsent(v.Before), SetOrAbsent(v.After)
 		if !ValueKey(c.Entity, v.Name).Same(now, planned) {
 			pending = append(pending, v)
 		}
@@ -234,8 +234,8 @@ func (c *ValueChange) canBeDeclared() bool {
 //
 //   - It needs the success of each step that changes a topic's override of one of these defaults.
 //     If that step failed, the topic could inherit the new default instead of getting its own value.
-//   - It waits for all other config changes and for deletions, since its losses were computed
-//     for the topics as they are afterwards.
+//   - It waits for all other config changes and for deletions. The plan assumed that these are done
+//     when it computed which records the new defaults delete.
 //   - If it changes the default min.insync.replicas, it waits for all steps of topics, since
 //     the moves were planned for the old value.
 func (o *stepBuilder) addValues(changes []ValueChange) {

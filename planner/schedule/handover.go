@@ -29,7 +29,7 @@ type Handover struct {
 // for moves that remove their leader.
 func Handovers(moves []*Move, successors func(move int) []int32, brokers int, l Limits) (chosen []Handover) {
 	t := trafficOf(moves, brokers)
-	var leaving []int
+	var leaving []int // The indexes of the moves that remove their leader.
 	for i, m := range moves {
 		removesLeader := m.NewLeader && m.Source != None
 		if removesLeader {
@@ -40,10 +40,10 @@ func Handovers(moves []*Move, successors func(move int) []int32, brokers int, l 
 		return nil
 	}
 	secondsWithout := max(t.minSeconds(l.Rate), l.ElectionSeconds(len(leaving)))
-	// A sender that is a bottleneck hands over as many leaders as it can. If it kept some, their moves would wait
-	// behind the elections of all other moves, and could be left for the end.
 	mostReceived := slices.Max(t.received)
 	sendLimit := senderShare * float64(mostReceived)
+	// This is decided once, so a bottleneck keeps handing over leaders even after it falls below sendLimit. The moves
+	// of any leaders that it kept would wait behind the elections of all other moves, and could be left for the end.
 	isBottleneck := lists.Map(t.sent, func(bytes int64) bool { return float64(bytes) > sendLimit })
 	slices.SortStableFunc(leaving, func(a, b int) int { return cmp.Compare(moves[b].Bytes, moves[a].Bytes) })
 	for _, i := range leaving {
@@ -54,8 +54,9 @@ func Handovers(moves []*Move, successors func(move int) []int32, brokers int, l 
 			chosen = append(chosen, Handover{Move: i, To: to})
 		}
 	}
-	// The calls of handOver have changed t, so it now has the traffic after the handovers.
+	// Each handover counts as an extra leader change, on top of the one of its move.
 	leaderChanges := len(chosen) + len(leaving)
+	// The calls of handOver have changed t, so it now has the traffic after the handovers.
 	secondsWith := max(t.minSeconds(l.Rate), l.ElectionSeconds(leaderChanges))
 	saved := secondsWithout - secondsWith
 	if saved < max(minHandoverGain*secondsWithout, minHandoverSeconds) {
@@ -64,8 +65,8 @@ func Handovers(moves []*Move, successors func(move int) []int32, brokers int, l 
 	return chosen
 }
 
-// handOver adds a move's bytes to the successor with the least to send, and returns that broker. It returns None if
-// the successor would then send at least as much as the leader does now, and more than any broker receives.
+// handOver shifts a move's bytes in t.sent from the leader to the successor with the least to send, and returns that
+// successor. It changes nothing and returns None if the successor would only become the new bottleneck.
 func (t traffic) handOver(m *Move, successors []int32, mostReceived int64) int32 {
 	bytes := m.size() * int64(len(m.To))
 	if bytes == 0 || len(successors) == 0 {
@@ -73,9 +74,9 @@ func (t traffic) handOver(m *Move, successors []int32, mostReceived int64) int32
 	}
 	to := slices.MinFunc(successors, func(a, b int32) int { return cmp.Compare(t.sent[a], t.sent[b]) })
 	wouldSend := t.sent[to] + bytes
-	isNoBetter := wouldSend >= t.sent[m.Source]
-	limitsRun := wouldSend > mostReceived
-	if isNoBetter && limitsRun {
+	isAsBusyAsLeader := wouldSend >= t.sent[m.Source]
+	isBusierThanAllReceivers := wouldSend > mostReceived
+	if isAsBusyAsLeader && isBusierThanAllReceivers {
 		return None
 	}
 	t.sent[m.Source] -= bytes

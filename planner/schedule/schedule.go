@@ -111,7 +111,8 @@ type transfers struct {
 	maxWriteRate int64
 	// urgency is that of the most urgent large copy.
 	urgency Urgency
-	// reservedFor keeps large copies of a lower urgency from starting. A running emergency raises it to its own urgency.
+	// reservedFor is the lowest urgency that a new large copy must have. Two kinds of moves raise it to their own
+	// urgency: an emergency in flight, and a move that waits for its turn (see Window.Start).
 	reservedFor Urgency
 }
 
@@ -133,13 +134,14 @@ func (t *transfers) add(peer int32, m *Move, isSmall bool) {
 
 func (t *transfers) reserveFor(m *Move) { t.reservedFor = max(t.reservedFor, m.Urgency()) }
 
-// hasExtraSlot reports whether a move can start in addition to the large copies that the limits allow. It can if it
-// is an emergency, and all of those copies are less urgent.
-func (t *transfers) hasExtraSlot(m *Move) bool {
+// isOutrankedByEmergency reports whether the move is an emergency, and more urgent than all large copies in flight.
+// Such a move can exceed the broker's limits.
+func (t *transfers) isOutrankedByEmergency(m *Move) bool {
 	return m.Urgency().IsEmergency() && t.urgency < m.Urgency()
 }
 
 func (t *transfers) clear() {
+	// Skipping the brokers with nothing to forget saves time in a simulation.
 	if len(t.peers) > 0 || t.reservedFor != Routine {
 		*t = transfers{peers: t.peers[:0]}
 	}
@@ -213,7 +215,8 @@ func mostUrgent(moves []*Move) []*Move {
 	return moves[:end]
 }
 
-// reserveBrokers reserves the brokers of the moves that have not started. It skips moves that would miss the deadline.
+// reserveBrokers keeps less urgent large copies off the brokers of the moves that have not started. The list started
+// has indexes into moves. A move reserves nothing if it copies nothing, or would miss the deadline.
 func (w *Window) reserveBrokers(moves []*Move, started []int) {
 	isStarted := lists.Set(started)
 	for i, m := range moves {
@@ -237,7 +240,8 @@ func (w *Window) reserveBrokers(moves []*Move, started []int) {
 func (w *Window) startAlike(waiting []*Move) (chosen []int) {
 	candidates := w.withFreeSlots(waiting)
 	isEmergency := waiting[0].Urgency().IsEmergency()
-	// isUnderused is slow. So a busy broker is checked again only after one of its senders has started another copy.
+	// canTakeMore is isUnderused with a cache, because isUnderused is slow. A busy broker is checked again only after
+	// one of its senders has started another copy.
 	isKnownBusy := make([]bool, len(w.in))
 	canTakeMore := func(b int32) bool {
 		if isKnownBusy[b] {
@@ -262,6 +266,7 @@ func (w *Window) startAlike(waiting []*Move) (chosen []int) {
 				continue
 			}
 			m := waiting[i]
+			// A large copy is worth starting only if one of its receivers needs more work.
 			isUseful := len(m.To) == 0 || slices.ContainsFunc(m.To, needsCopy) || w.isSmall(m)
 			getsUsualSlot := isUseful && !isFull
 			getsSlot := getsUsualSlot || (isEmergency && w.getsExtraSlot(m))
@@ -270,7 +275,7 @@ func (w *Window) startAlike(waiting []*Move) (chosen []int) {
 				candidates[at] = alreadyStarted
 				chosen = append(chosen, i)
 				for _, b := range w.receiversOf(m.Source) {
-					isKnownBusy[b] = false // The sender now has less bandwidth for each receiver.
+					isKnownBusy[b] = false // Each receiver now gets less from this sender, and may be underused again.
 				}
 			}
 		}
@@ -324,7 +329,8 @@ func (w *Window) bytesPerRound(b int32) int64 { return int64(w.rate(b) * w.round
 // getsExtraSlot reports whether an emergency can take the extra slot of all its receivers. Each broker has one
 // such slot beyond its limits, so that an emergency need not wait for hours behind a less urgent copy.
 func (w *Window) getsExtraSlot(m *Move) bool {
-	// An emergency reserves its brokers when it starts. So a reservation that is as urgent as m occupies the slot.
+	// No field records who has the slot. But an emergency raises reservedFor when it starts. So the slot counts as
+	// taken if the broker is reserved for a move that is at least as urgent as m.
 	isTaken := func(b int32) bool { return w.in[b].reservedFor >= m.Urgency() }
 	return len(m.To) > 0 && !slices.ContainsFunc(m.To, isTaken)
 }
@@ -372,7 +378,7 @@ func (w *Window) fitsBrokerLimits(m *Move) bool {
 			return true
 		}
 		share := t.shareWith(m, w.rate(b))
-		if t.hasExtraSlot(m) {
+		if t.isOutrankedByEmergency(m) {
 			// An emergency must be able to catch up with its own producers, but can starve the less urgent copies.
 			return share > float64(m.WriteRate)
 		}
@@ -408,7 +414,7 @@ func (w *Window) EndsWithin(m *Move, seconds float64) bool {
 	isLate := func(t *transfers, copies int, rate float64) bool {
 		others := t.bytes
 		if m.Urgency().IsEmergency() {
-			// All copies get the same rate, so no other copy gets more bytes than this one before this one ends.
+			// All copies get the same rate. So until this copy ends, each other copy transfers at most m.size() bytes.
 			others = min(others, int64(len(t.peers))*m.size())
 		}
 		own := int64(copies) * m.size()
@@ -425,9 +431,11 @@ func (w *Window) EndsWithin(m *Move, seconds float64) bool {
 // through in bursts, and a run starts slowly.
 const MeasuredAfter = 30 * time.Second
 
-// UncertainBytes returns the size of a copy that may miss the deadline because no rate is measured yet, and 0 for any
-// other move. Start such copies after the others, the smallest first, so that little is left running if the links are
-// slow. The result is also 0 for repairs and emergencies, which keep their order.
+// UncertainBytes returns the size of a copy that might miss the deadline, if its receiver's rate is not measured yet.
+// It returns 0 for any other move, and for repairs and emergencies, which keep their order.
+//
+// Start uncertain copies after the others, the smallest first. If the links turn out to be slow, little is then still
+// running at the deadline.
 func (w *Window) UncertainBytes(m *Move) int64 {
 	// The links may be this many times slower than the throttle.
 	const slowdown = 10

@@ -70,11 +70,12 @@ func (s *simulator) run() Simulation {
 const (
 	// maxExactMoves is the most moves that are simulated exactly, which takes quadratic time.
 	maxExactMoves = 2000
-	// With more moves, the queues share candidatesPerRound, but each gets at least minLookahead.
+	// With more moves, a round considers only the front of each queue. It divides candidatesPerRound among the
+	// queues that are not empty, but considers at least minLookahead moves of each.
 	candidatesPerRound = 100
 	minLookahead       = 5
-	// These set simulator.slack for plans with more than maxExactMoves. Beyond 20,000 moves, the slack starts to
-	// grow. That adds about 2 % to the estimate, and halves the time to compute it.
+	// These set simulator.slack for plans with more than maxExactMoves. The slack is 6 % up to 20,000 moves, and rises
+	// to 15 % at 50,000. The rise adds about 2 % to the estimate, and halves the time to compute it.
 	minSlack, maxSlack, slackPerMove = 0.06, 0.15, 3e-6
 	// smallestConsidered is how many moves at the back of each queue are considered.
 	smallestConsidered = 2
@@ -100,8 +101,8 @@ type simulator struct {
 	// hasUntriedMoves means that the last round started all moves at one end of a queue. Moves from the middle have
 	// taken their place, and may fit too.
 	hasUntriedMoves bool
-	// slack is how late the end of a copy can be noticed, as a fraction of its duration. Copies that end at
-	// nearly the same time then share a round. Slack only delays the end of a copy, and never speeds it up.
+	// slack saves rounds, by letting copies that end at nearly the same time end in one round. With a slack of 0.06,
+	// a copy that takes 100 seconds can end after up to 106 seconds, but never early.
 	slack float64
 
 	// candidates has the moves that are considered in this round, and indexes has their positions in
@@ -184,8 +185,9 @@ func newSimulator(moves []*Move, l Limits, brokers []Broker) *simulator {
 // noWait is the diskTurn of a move that does not wait for disk space.
 const noWait = 0
 
-// diskTurn returns the place of a move among those that wait for disk space, or noWait. The estimate
-// assumes that the few small moves which relieve a disk find space at once, since apply lets them go first.
+// diskTurn returns the place of a move among those that wait for disk space, or noWait.
+//
+// A move off a filling disk never waits in a simulation. Such moves are few and small, and apply lets them go first.
 func (m *Move) diskTurn() int {
 	if m.Disks == nil || m.Urgency() == DiskFills {
 		return noWait
@@ -224,6 +226,7 @@ func (s *simulator) startMoves() int {
 	}
 	s.Requests++
 	started := lists.Map(chosen, func(at int) int { return s.indexes[at] })
+	// Remove the started moves from the candidates. Blank them first, since deleting one would shift the others.
 	for _, at := range chosen {
 		s.stages[s.indexes[at]] = isStarted
 		s.indexes[at], s.candidates[at] = None, nil
@@ -281,7 +284,7 @@ func (s *simulator) considerEnds(queue []int) {
 // addCandidate adds a move to the candidates, in the order of [Compare]. The move stays there until it starts.
 func (s *simulator) addCandidate(i int) {
 	s.stages[i] = isCandidate
-	at, _ := slices.BinarySearch(s.indexes, i)
+	at, _ := slices.BinarySearch(s.indexes, i) // s.moves is in the order of Compare, so the indexes give that order.
 	s.indexes = slices.Insert(s.indexes, at, i)
 	s.candidates = slices.Insert(s.candidates, at, s.moves[i])
 }
@@ -293,7 +296,7 @@ func (s *simulator) dequeueStarted(queue *[]int) {
 	hasMiddle := len(*queue) > len(front)+len(back)
 	startedInFront := s.shiftWaitingRight(front)
 	startedInBack := s.shiftWaitingLeft(back)
-	// The waiting moves are now next to each other, with the free slots before and after them.
+	// With _ for a started move, [a _ b ... y _] has become [_ a b ... y _]. Cut off the free slots at both ends.
 	*queue = (*queue)[startedInFront : len(*queue)-startedInBack]
 
 	isEndUsedUp := startedInFront == len(front) || startedInBack == len(back)
@@ -419,6 +422,7 @@ func (s *simulator) finish(m *activeMove) {
 		s.addedBytes[b] -= m.Space()
 		s.addedReplicas[b]--
 	}
+	// The freed disk space can let waiting moves start.
 	for _, i := range s.disks.End(m.index) {
 		if s.stages[i] == lacksSpace {
 			s.addCandidate(i)

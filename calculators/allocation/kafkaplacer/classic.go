@@ -21,7 +21,7 @@ type Classic struct {
 	// Start is the index, in the list of brokers, of the leader of partition 0.
 	Start int
 	// Shift is how many brokers of the list are skipped between a partition's leader and its second replica.
-	// It grows by one after each pass over the brokers.
+	// It grows by one after each pass over the brokers. With racks, Kafka multiplies it by the number of racks.
 	Shift int
 	// First is the id of the first partition to place, which is the number of partitions that
 	// already exist.
@@ -96,11 +96,12 @@ func alternateRacks(brokers []state.Broker) []state.Broker {
 	sorted := slices.SortedFunc(slices.Values(brokers), func(a, b state.Broker) int {
 		return cmp.Or(cmp.Compare(a.Rack, b.Rack), cmp.Compare(a.ID, b.ID))
 	})
-	seen := map[string]int{}
+	// The first broker of each rack is in round 0, the second in round 1, and so on.
 	round := make(map[state.BrokerID]int, len(sorted))
+	seenInRack := map[string]int{}
 	for _, b := range sorted {
-		round[b.ID] = seen[b.Rack]
-		seen[b.Rack]++
+		round[b.ID] = seenInRack[b.Rack]
+		seenInRack[b.Rack]++
 	}
 	slices.SortStableFunc(sorted, func(a, b state.Broker) int { return cmp.Compare(round[a.ID], round[b.ID]) })
 	return sorted

@@ -23,10 +23,10 @@ type Striped struct {
 // Place returns the replica lists of the partitions, leader first. It returns an
 // error if Kafka would refuse.
 func (s Striped) Place() ([][]state.BrokerID, error) {
-	alive := 0
+	liveCount := 0
 	for _, b := range s.Brokers {
 		if b.Alive {
-			alive++
+			liveCount++
 		}
 	}
 	switch {
@@ -35,10 +35,10 @@ func (s Striped) Place() ([][]state.BrokerID, error) {
 	case s.RF < 1 || s.RF > len(s.Brokers):
 		return nil, fmt.Errorf("replication factor %d must be between 1 and the number of registered brokers (%d)",
 			s.RF, len(s.Brokers))
-	case alive == 0:
+	case liveCount == 0:
 		return nil, errors.New("all registered brokers are fenced")
 	}
-	p := newPlacer(s, alive)
+	p := newPlacer(s, liveCount)
 	lists := make([][]state.BrokerID, 0, s.Partitions)
 	for range s.Partitions {
 		lists = append(lists, p.place(s.RF))
@@ -53,9 +53,9 @@ type placer struct {
 	hashed []*rack
 	// inTurn has the racks in the order in which they get replicas.
 	inTurn []*rack
-	// alive is the number of live brokers.
-	alive int
-	// placed counts the partitions since the last shuffle. The rings use it as the number of the current partition.
+	// liveCount is the number of live brokers.
+	liveCount int
+	// placed counts the partitions since the last shuffle. When it changes, a ring knows that a new partition begins.
 	placed int
 	// first is the index in inTurn of the rack that the next partition starts with.
 	first int
@@ -67,10 +67,10 @@ type rack struct {
 	alive, fenced ring
 }
 
-func newPlacer(s Striped, alive int) *placer {
-	p := &placer{random: newJavaRandom(s.Seed), alive: alive}
+func newPlacer(s Striped, liveCount int) *placer {
+	p := &placer{random: newJavaRandom(s.Seed), liveCount: liveCount}
 	for _, b := range s.Brokers {
-		r := p.rack(b.Rack)
+		r := p.findOrAddRack(b.Rack)
 		if b.Alive {
 			r.alive.ids = append(r.alive.ids, b.ID)
 		} else {
@@ -87,8 +87,8 @@ func newPlacer(s Striped, alive int) *placer {
 	return p
 }
 
-// rack returns the rack with this name and adds it if it is new.
-func (p *placer) rack(name string) *rack {
+// findOrAddRack returns the rack with this name. It adds a new rack to the end of inTurn.
+func (p *placer) findOrAddRack(name string) *rack {
 	i := slices.IndexFunc(p.inTurn, func(r *rack) bool { return r.name == name })
 	if i < 0 {
 		p.inTurn = append(p.inTurn, &rack{name: name})
@@ -100,18 +100,19 @@ func (p *placer) rack(name string) *rack {
 // place returns the next partition's list.
 func (p *placer) place(rf int) []state.BrokerID {
 	// Kafka shuffles after as many partitions as there are live brokers, so that the pattern does not repeat.
-	if p.placed == p.alive && p.alive > 1 {
+	if p.placed == p.liveCount && p.liveCount > 1 {
 		p.shuffle()
 		p.placed = 0
 	}
 	if p.first == len(p.inTurn) {
 		p.first = 0
 	}
-	leader, leaderRack := p.nextLeader()
+	// The followers skip the leader's rack once, because it already has a replica.
+	leader, rackToSkip := p.nextLeader()
 	list := []state.BrokerID{leader}
 	for at := p.first; len(list) < rf; at = (at + 1) % len(p.inTurn) {
-		if at == leaderRack {
-			leaderRack = -1 // Skip this rack in the first round, because it already has the leader.
+		if at == rackToSkip {
+			rackToSkip = -1 // In later rounds, this rack takes its turn like the others.
 		} else if id, ok := p.inTurn[at].next(p.placed); ok {
 			list = append(list, id)
 		}
@@ -159,6 +160,7 @@ type ring struct {
 	offset int
 }
 
+// start sorts the brokers by id, and picks a random one to begin with.
 func (c *ring) start(r *javaRandom) {
 	if len(c.ids) > 0 {
 		slices.Sort(c.ids)
@@ -166,6 +168,7 @@ func (c *ring) start(r *javaRandom) {
 	}
 }
 
+// next returns the next broker for a partition. It returns false if the partition has taken all brokers of the ring.
 func (c *ring) next(partition int) (id state.BrokerID, ok bool) {
 	if len(c.ids) == 0 {
 		return 0, false
