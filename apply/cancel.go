@@ -136,41 +136,47 @@ func warnOfUnknownOrder(s *session.Session, partitions []state.TopicPartition) {
 // move is unknown. The result others lists the moves of other tools that are left alone.
 func movesToCancel(
 	s *session.Session, all bool,
-) (moves []plans.Move, unordered map[state.TopicPartition]bool, others []state.TopicPartition) {
+) (toCancel []plans.Move, unordered map[state.TopicPartition]bool, others []state.TopicPartition) {
 	lastKnown := lastKnownReplicas(s)
 	unordered = map[state.TopicPartition]bool{}
 	for tp, p := range s.View.Partitions {
 		switch {
 		case !p.InFlight():
+			// An earlier cancel may have been killed after it stopped the move, but before it restored the replica order.
 			m, wasCancelRequested := s.Recorded.Cancels[tp]
-			if !wasCancelRequested {
-				continue
+			if wasCancelRequested && mayBeRolledBack(s.View, m, p) {
+				toCancel = append(toCancel, m)
 			}
-			if state.SameSet(p.Replicas, m.After) {
-				continue // The move finished before its cancel arrived.
-			}
-			oldAndNew := state.Union(slices.Clone(m.Before), m.After...)
-			mayBeStale := s.View.Unconfirmed[tp.Topic] || state.SameSet(p.Replicas, oldAndNew)
-			if !mayBeStale && !state.SameSet(p.Replicas, m.Before) {
-				continue // Another tool has moved the partition since.
-			}
-			// An earlier cancel was killed before it had restored the replica order.
-			moves = append(moves, m)
 		case s.Recorded.OwnsMove(tp, p.Target()):
-			moves = append(moves, s.RecordedMove(tp))
+			toCancel = append(toCancel, s.RecordedMove(tp))
 		default:
 			m, isOrderKnown := moveOfOtherTool(tp, p, lastKnown[tp])
 			if !isOrderKnown {
 				unordered[tp] = true
 			}
 			if all {
-				moves = append(moves, m)
+				toCancel = append(toCancel, m)
 			} else {
 				others = append(others, tp)
 			}
 		}
 	}
-	return moves, unordered, others
+	return toCancel, unordered, others
+}
+
+// mayBeRolledBack reports whether a cancel may have put p back on the brokers that it had before the move m. The
+// partition must have no move in progress.
+func mayBeRolledBack(v *session.View, m plans.Move, p *state.Partition) bool {
+	if state.SameSet(p.Replicas, m.After) {
+		return false // The move finished before its cancel arrived.
+	}
+	if state.SameSet(p.Replicas, m.Before) {
+		return true
+	}
+	// Either the view is stale, or another tool has moved the partition since. For example, after a cancel of
+	// [1 2] -> [1 3], a broker that is behind still shows [1 2 3].
+	oldAndNew := state.Union(slices.Clone(m.Before), m.After...)
+	return v.Unconfirmed[m.Topic] || state.SameSet(p.Replicas, oldAndNew)
 }
 
 // moveOfOtherTool describes a running move that ballast did not start. Kafka shows the old replicas, but not their
@@ -242,6 +248,7 @@ func endCancel(s *session.Session, temp *settings.Settings, res *CancelResult) e
 	if err := temp.ReleaseAll(wanted); err != nil {
 		return err
 	}
+	// The journal now has only the moves that still run. Any more of them than the repairs must be other moves.
 	onlyRepairsRemain := len(res.Refused) == 0 && len(s.Recorded.Moves) <= len(res.Repairs)
 	if !onlyRepairsRemain || s.Recorded.Complete() {
 		return nil

@@ -56,7 +56,7 @@ func ClearThrottles(
 		}
 	}
 	removed, err := removeThrottles(s, newParts(s, Options{Plan: &plans.Plan{}}).settings, chosen)
-	if err == nil && !s.Recorded.Unfinished() {
+	if err == nil && !s.Recorded.Unfinished() { // An end record would keep an unfinished apply from being resumed.
 		err = s.Record(journal.Record{Kind: journal.KindEnd})
 	}
 	return lists.Filter(chosen, func(t temporary.Throttle) bool { return slices.Contains(removed, t.Key()) }), err
@@ -117,10 +117,10 @@ func chooseThrottles(
 func checkUnused(throttles []temporary.Throttle, v *session.View) error {
 	removes := lists.Set(lists.Map(throttles, func(t temporary.Throttle) temporary.Key { return t.Key() }))
 	var uses []string
-	// noteUse adds a line to uses if any of the needed throttles would be removed.
+	// noteUse adds the line "USE needs THROTTLE" to uses if a needed throttle would be removed.
 	noteUse := func(use string, needed ...temporary.Key) {
 		for _, key := range needed {
-			clusterDefault := temporary.Key{Type: key.Type, Name: key.Name}
+			clusterDefault := temporary.Key{Type: key.Type, Name: key.Name} // The same config, without a broker ID.
 			if removes[key] || removes[clusterDefault] {
 				uses = append(uses, fmt.Sprintf("%s needs %s", use, key))
 				return
@@ -176,6 +176,7 @@ func removeThrottles(
 	if err != nil {
 		return nil, err
 	}
+	// Go on only with the throttles that still have the value that the user saw.
 	records = lists.Filter(records, func(r temporary.Setting) bool {
 		const inheritedMinISR = 0 // It does not matter for a throttle.
 		return temporary.Release(r, shown[r.Key].Observed, inheritedMinISR) == temporary.Restore

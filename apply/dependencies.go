@@ -113,6 +113,7 @@ func (s *stepTasks) updateTask(i int) {
 		if earlier.unmetNeed != nil && w.mustSucceed {
 			t.UnmetNeed = earlier.unmetNeed
 		}
+		// An urgent task starts once the controller has carried out the earlier tasks, even if brokers are still behind.
 		overtakes := earlier.awaitsOnlyBrokers && t.IsUrgent()
 		if earlier.active && !overtakes {
 			awaitsActiveTask = true
@@ -134,7 +135,8 @@ func stateOf(tasks ...*step.Task) (s stepState) {
 		}
 		s.active = true
 		_, isCopy := t.Kind.(step.Copier)
-		// Late means that the task waits for brokers that are behind. A late copy may have been cancelled instead.
+		// A late task was carried out, and only waits for brokers that are behind. That is not certain for a copy:
+		// the brokers may lack it because somebody has cancelled it.
 		isCarriedOut := t.Late && !isCopy
 		allCarriedOut = allCarriedOut && isCarriedOut
 	}

@@ -88,7 +88,7 @@ func electionSteps(v *session.View, wanted func(topic string, leader state.Broke
 		if !p.NeedsElection() || !wanted(tp.Topic, p.Replicas[0]) {
 			continue
 		}
-		isNextTopic := len(out) == 0 || out[len(out)-1].Topic != tp.Topic
+		isNextTopic := len(out) == 0 || out[len(out)-1].Topic != tp.Topic // The partitions come topic by topic.
 		if isNextTopic {
 			out = append(out, plans.Step{
 				ID:      len(out) + 1,

@@ -24,6 +24,7 @@ func fullDisks(l *loop) (warnings []string) {
 	if err != nil {
 		live = &state.Snapshot{} // The run's last readings then decide alone.
 	}
+	// Each partition gets the higher of two write rates: its growth during the run, or the last rate of its producers.
 	live.MeasureGrowth(l.job.Initial.Snapshot, l.session.Clock.Now().Sub(l.job.Initial.At))
 	for tp, rate := range l.disks.WriteRates {
 		if p := live.Partition(tp); p != nil && rate > p.WriteRate.BytesPerSecond {
@@ -64,7 +65,7 @@ type fullDisk struct {
 
 // newFullDisk takes the free space from the forecast, or from the run's last reading if the forecast is nil.
 func newFullDisk(dir *disks.LogDir, forecast *state.Disk) fullDisk {
-	d := fullDisk{LogDir: new(*dir), forecast: forecast}
+	d := fullDisk{LogDir: new(*dir), forecast: forecast} // Copy dir, so that the run's reading stays as it is.
 	if forecast != nil {
 		d.Usable.Bytes = forecast.Capacity - forecast.Used
 	}

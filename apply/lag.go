@@ -31,8 +31,8 @@ type lagWatch struct {
 	// throttle, which proves that they are not behind.
 	isThrottled bool
 	watched     map[*step.Task]*sightings
-	// progress is when a broker last showed a write that was late.
-	progress time.Time
+	// lastCatchUp is when a broker last showed a write that was late.
+	lastCatchUp time.Time
 	// askAgain is the earliest time to ask a broker that gave no answer. One that hangs must not slow every round.
 	askAgain map[state.BrokerID]time.Time
 
@@ -43,8 +43,8 @@ type lagWatch struct {
 
 // sightings is what single brokers have shown of one task.
 type sightings struct {
-	// since is when the task was first checked after its request, and asked is when brokers last answered about it.
-	since, asked time.Time
+	// since is when the watch on the task began, and lastAsked is when single brokers were last asked about it.
+	since, lastAsked time.Time
 	// shownBy lists the brokers that have ever shown the write. behind lists those whose last answer lacked it.
 	shownBy, behind []state.BrokerID
 	// isDisputed means that the brokers' last answers about the task's topic differed from each other.
@@ -62,41 +62,43 @@ func newLagWatch(s *session.Session, job *step.Job) *lagWatch {
 
 // watch starts or continues to watch a task. Pass answers if Kind.Check has asked single brokers, and otherwise nil.
 func (w *lagWatch) watch(t *step.Task, answers *step.Answers) *sightings {
-	seen := w.watched[t]
-	if seen == nil {
-		seen = &sightings{since: w.session.View.At}
-		w.watched[t] = seen
+	sighted := w.watched[t]
+	if sighted == nil {
+		sighted = &sightings{since: w.session.View.At}
+		w.watched[t] = sighted
 	}
 	if answers != nil {
 		w.note(t, answers)
 	}
-	return seen
+	return sighted
 }
 
+// note adds the answers of single brokers to the sightings of a watched task.
 func (w *lagWatch) note(t *step.Task, answers *step.Answers) {
-	seen := w.watched[t]
-	someCaughtUp := t.Late && state.CountWithout(answers.ShownBy, seen.shownBy) > 0
+	sighted := w.watched[t]
+	someCaughtUp := t.Late && state.CountWithout(answers.ShownBy, sighted.shownBy) > 0
 	if someCaughtUp {
-		w.progress = w.session.View.At
+		w.lastCatchUp = w.session.View.At
 	}
-	seen.shownBy = state.Union(seen.shownBy, answers.ShownBy...)
-	seen.behind = answers.Behind
-	seen.asked = w.session.View.At
+	sighted.shownBy = state.Union(sighted.shownBy, answers.ShownBy...)
+	sighted.behind = answers.Behind
+	sighted.lastAsked = w.session.View.At
 }
 
 // isUndone reports whether a broker that has shown the write no longer does.
 func (s *sightings) isUndone() bool { return state.Overlap(s.behind, s.shownBy) }
 
-// isOverdue reports whether a wait that began at the given time has gone without progress for too long.
+// isOverdue reports whether a wait that began at the given time has lasted for state.LagTimeout. That timeout starts
+// again whenever a broker catches up, even with the write of another task.
 func (w *lagWatch) isOverdue(since time.Time) bool {
-	return w.session.View.At.Sub(session.Latest(since, w.progress)) >= state.LagTimeout
+	return w.session.View.At.Sub(session.Latest(since, w.lastCatchUp)) >= state.LagTimeout
 }
 
 // whyNotVerified returns the failure of a task whose write is overdue. otherCause can be "".
-func whyNotVerified(seen *sightings, otherCause string) string {
+func whyNotVerified(sighted *sightings, otherCause string) string {
 	who := "the brokers"
-	if len(seen.behind) > 0 {
-		who = phrase.Brokers(slices.Sorted(slices.Values(seen.behind)))
+	if len(sighted.behind) > 0 {
+		who = phrase.Brokers(slices.Sorted(slices.Values(sighted.behind)))
 	}
 	why := fmt.Sprintf("not verified. Kafka accepted the request, but %s did not show it within %s",
 		who, phrase.Round(state.LagTimeout))
@@ -109,6 +111,7 @@ func whyNotVerified(seen *sightings, otherCause string) string {
 // update sums up a round's checks, and makes the late tasks wait at the gate.
 func (w *lagWatch) update(tasks []*step.Task) {
 	now := w.session.View.At
+	// Stop watching the tasks that have no write to wait for, and no mismatch to explain.
 	maps.DeleteFunc(w.watched, func(t *step.Task, _ *sightings) bool {
 		isPendingAsPlanned := t.Status == step.Pending && t.MismatchSince.IsZero()
 		return t.Finished() || isPendingAsPlanned
@@ -140,15 +143,15 @@ func (w *lagWatch) update(tasks []*step.Task) {
 // hasBrokersBehind reports whether brokers are behind with a task. Either the view lacks the task's write, or the
 // view shows the task in progress while other brokers still do not.
 func (w *lagWatch) hasBrokersBehind(t *step.Task) bool {
-	seen := w.watched[t]
-	if seen == nil {
+	sighted := w.watched[t]
+	if sighted == nil {
 		return false
 	}
 	if t.Late {
 		return true
 	}
-	someStayBehind := len(seen.behind) > 0 && seen.asked.Sub(seen.since) >= session.LateAfter
-	return t.Seen == step.StageInProgress && someStayBehind && !w.isOverdue(seen.since)
+	someStayBehind := len(sighted.behind) > 0 && sighted.lastAsked.Sub(sighted.since) >= session.LateAfter
+	return t.Seen == step.StageInProgress && someStayBehind && !w.isOverdue(sighted.since)
 }
 
 // gate closes for a task that could undo the last move of its partition. It also closes for a task that would give more
@@ -177,16 +180,16 @@ func (w *lagWatch) askBrokers() {
 	}
 	some := w.session.SomeBrokers()
 	witness := some[:min(len(some), 1)] // One broker, if there is any.
-	asked := map[*step.Task][]state.BrokerID{}
-	topics := map[state.BrokerID][]string{}
+	brokersByTask := map[*step.Task][]state.BrokerID{}
+	topicsByBroker := map[state.BrokerID][]string{}
 	for t := range w.watched {
-		asked[t] = w.brokersToAsk(t, witness)
-		for _, id := range asked[t] {
-			topics[id] = append(topics[id], t.Topic)
+		brokersByTask[t] = w.brokersToAsk(t, witness)
+		for _, id := range brokersByTask[t] {
+			topicsByBroker[id] = append(topicsByBroker[id], t.Topic)
 		}
 	}
-	metadata := w.read(topics)
-	for t, brokers := range asked {
+	metadata := w.read(topicsByBroker)
+	for t, brokers := range brokersByTask {
 		answering := lists.Filter(brokers, func(id state.BrokerID) bool { return metadata[id] != nil })
 		w.watched[t].isDisputed = slices.ContainsFunc(answering, func(id state.BrokerID) bool {
 			return !showSame(t, metadata[id], metadata[answering[0]])
@@ -206,7 +209,7 @@ func (w *lagWatch) askBrokers() {
 
 // brokersToAsk returns the brokers whose metadata can tell more about a task.
 func (w *lagWatch) brokersToAsk(t *step.Task, witness []state.BrokerID) []state.BrokerID {
-	v, seen := w.session.View, w.watched[t]
+	v, sighted := w.session.View, w.watched[t]
 	kind, isPlacer := t.Kind.(step.Placer)
 	_, isCopier := t.Kind.(step.Copier)
 	looksChanged := t.Seen == step.StageConflict || t.Seen == step.StageAltered
@@ -218,24 +221,24 @@ func (w *lagWatch) brokersToAsk(t *step.Task, witness []state.BrokerID) []state.
 		return v.LiveBrokers()
 	}
 	copiesToBrokers := isPlacer && isCopier && len(kind.Receivers(t)) > 0
-	if !copiesToBrokers || w.isOverdue(seen.since) {
+	if !copiesToBrokers || w.isOverdue(sighted.since) {
 		return nil
 	}
 	if w.hasBrokersBehind(t) {
-		return state.Without(v.LiveBrokers(), seen.shownBy)
+		return state.Without(v.LiveBrokers(), sighted.shownBy)
 	}
 	var brokers []state.BrokerID
 	if !w.isThrottled { // With a throttle, the receivers have already proved that they are not behind.
-		brokers = v.Live(state.Without(kind.Receivers(t), seen.shownBy))
+		brokers = v.Live(state.Without(kind.Receivers(t), sighted.shownBy))
 	}
-	hasWitness := len(v.Live(seen.shownBy)) > 0
+	hasWitness := len(v.Live(sighted.shownBy)) > 0
 	if !hasWitness {
 		brokers = state.Union(brokers, witness...)
 	}
 	return brokers
 }
 
-// read asks each broker for its own metadata of some topics.
+// read is like metadataOfEach, but skips the brokers that have recently given no answer.
 func (w *lagWatch) read(topics map[state.BrokerID][]string) map[state.BrokerID]*state.Snapshot {
 	now := w.session.Clock.Now()
 	maps.DeleteFunc(topics, func(id state.BrokerID, _ []string) bool { return now.Before(w.askAgain[id]) })

@@ -233,7 +233,7 @@ func (l *loop) updateStatus(t *step.Task, seen step.Observation) {
 	case step.StageCompleted:
 		t.SetStatus(step.Succeeded)
 		if wasLate {
-			l.lag.progress = now
+			l.lag.lastCatchUp = now
 		}
 	case step.StageInProgress:
 		t.SetStatus(step.Submitted)
@@ -253,7 +253,7 @@ func (l *loop) updateStatus(t *step.Task, seen step.Observation) {
 			t.MismatchSince = time.Time{}
 		case t.Reply != step.Unconfirmed: // Kafka has taken the request, but does not show its effect.
 			l.awaitWrite(t, seen)
-		case t.MismatchLasts(now):
+		case t.MismatchLasts(now): // The request got no answer, and has shown no effect within the grace period.
 			l.retry(t, errors.New("its request got no answer"))
 		}
 	}
@@ -267,9 +267,9 @@ func (l *loop) awaitWrite(t *step.Task, seen step.Observation) {
 	t.Late = now.Sub(t.MismatchSince) >= session.LateAfter
 	sightings := l.lag.watch(t, seen.Answers)
 	info := t.Kind.Info()
-	// In two cases, a task that looks not started counts as undone without proof from single brokers. A move of an
-	// earlier run is watched only so that its throttle can be removed. And a write that bypasses the metadata cannot
-	// be hidden by stale metadata.
+	// In two cases, a task that looks not started counts as undone without proof from single brokers:
+	//   - It is a move of an earlier run. The run watches it only to remove its throttle afterwards.
+	//   - The broker carries out the write without the controller. Stale metadata then cannot hide the write.
 	isOfEarlierRun := t.Step == nil
 	countsAsUndone := seen.Stage == step.StageNotStarted && (isOfEarlierRun || info.BypassesMetadata)
 	switch {
@@ -420,7 +420,7 @@ func (l *loop) failUnconsented(tasks []*step.Task) ([]*step.Task, error) {
 	if len(destructive) == 0 {
 		return tasks, nil
 	}
-	// A broker default has no topic.
+	// A task that changes a broker default has no topic to name in the read.
 	ofTopics := lists.Filter(destructive, func(t *step.Task) bool { return t.Topic != "" })
 	live, err := l.session.SnapshotOf(lists.Map(ofTopics, func(t *step.Task) string { return t.Topic }))
 	if err != nil {
@@ -525,7 +525,8 @@ func (l *loop) mayBeStaleCordon(t *step.Task, err error) bool {
 	if hasLiftedCordon || slices.ContainsFunc(l.job.StepsOf(plans.Cordon), uncordons) {
 		patience = state.LagTimeout // The broker must first learn of the removal, and its metadata can lag.
 	}
-	return t.Retries == 0 || l.session.Clock.Now().Sub(t.FirstTry) < patience
+	isFirstRefusal := t.Retries == 0 // FirstTry is not set yet.
+	return isFirstRefusal || l.session.Clock.Now().Sub(t.FirstTry) < patience
 }
 
 // downBrokers returns the target brokers of a task's move that are down. Before Kafka 4.0, a broker that
@@ -584,6 +585,7 @@ func (l *loop) outOfTime(next []*step.Task) error {
 // It also returns one if nothing has happened for a long time, for example because a gate keeps opening
 // and closing.
 func (l *loop) checkDeadlines() error {
+	// A task is next if the run waits for it, and no other task must come first. It may already be in progress.
 	isNext := func(t *step.Task) bool { return t.Active() && !t.Blocked() }
 	lacksOnlyTime := func(t *step.Task) bool { return t.Turn == step.TooLong && t.Blocker == nil }
 	mayFinish := func(t *step.Task) bool { return isNext(t) && !lacksOnlyTime(t) }

@@ -45,7 +45,7 @@ func newKinds(r parts, rateFactors <-chan float64) []step.Kind {
 	reassign := moves.NewReassign(r.session, r.job, r.health, r.disks, r.settings, r.leaderChanges, rateFactors)
 	return []step.Kind{
 		kinds.NewGrant(r.session, r.job),
-		// Demotions get the leader changes first. See planner/schedule/urgency.go.
+		// Leader changes are limited per interval, and demotions must get them first. See planner/schedule/urgency.go.
 		kinds.NewDemote(r.session, r.job, r.health, r.leaderChanges),
 		kinds.NewCordon(r.session, r.disks),
 		kinds.NewCreateTopic(r.session, r.health, r.disks, r.settings),

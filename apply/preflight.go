@@ -106,7 +106,8 @@ func CheckPlan(p *plans.Plan) error {
 		return &Refusal{Code: "errored_plan", Summary: "This plan has errors and cannot be applied", Next: next}
 	}
 	var losses []string
-	blocksByLine := map[string][]string{} // The key is the line that would give consent in these blocks.
+	// blocksByLine maps a line that gives consent to the blocks of the configuration that need it.
+	blocksByLine := map[string][]string{}
 	for _, c := range plans.ChangesWithoutConsent(p) {
 		for _, edit := range c.Config {
 			if edit.LosesData() {
@@ -165,11 +166,11 @@ func (p preflight) notStale() error {
 func (p preflight) unplannedHolds() (items []string) {
 	for _, topic := range slices.Sorted(maps.Keys(p.job.MinISRHolds)) {
 		needed := p.job.MinISRHolds[topic]
-		shown := slices.ContainsFunc(p.job.Plan.TemporaryMinISRs, func(h plans.TemporaryMinISR) bool {
+		planShowsHold := slices.ContainsFunc(p.job.Plan.TemporaryMinISRs, func(h plans.TemporaryMinISR) bool {
 			return h.Topic == topic && h.Value <= needed.Value
 		})
-		live, _ := p.session.View.Topic(topic).MinISR()
-		if !shown && live > needed.Value {
+		liveMinISR, _ := p.session.View.Topic(topic).MinISR()
+		if !planShowsHold && liveMinISR > needed.Value {
 			item := fmt.Sprintf("topic %q: min.insync.replicas is %d, so it must be held at %d during the copies. "+
 				"The plan does not show that", topic, needed.Before, needed.Value)
 			items = append(items, item)

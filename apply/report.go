@@ -70,6 +70,7 @@ func (b *Batches) add(batch event.Batch) *event.Batch {
 // reportDone reports the ended tasks that have succeeded. It distinguishes between tasks that ballast
 // carried out and tasks that were already done. The argument steps is the number of steps in the plan.
 func reportDone(s *session.Session, steps int, info step.Info, ended []*step.Task) {
+	// Both maps group the tasks by the verb of their event, such as "Created".
 	ours := map[string][]*step.Task{}
 	already := map[string][]*step.Task{}
 	for _, t := range ended {
@@ -157,7 +158,8 @@ type waitReporter struct {
 	reportedSince map[string]time.Time
 }
 
-// measureGates updates w.longest. Blocker.Seconds alone would be too long, since it includes waits at earlier gates.
+// measureGates updates w.longest. It times each gate itself, because Blocker.Seconds includes waits at earlier gates.
+// For example, after 60s at one gate and 5s at the next, Blocker.Seconds is 65.
 func (w *waitReporter) measureGates(now time.Time, blockers []event.Blocker) {
 	reportedSince := map[string]time.Time{}
 	for _, b := range blockers {
@@ -185,16 +187,16 @@ func (w *waitReporter) report(s *session.Session, timeout config.Seconds, tasks 
 		s.Emit(event.Event{Kind: event.GateOpen, Message: "No longer waiting"})
 	case len(blockers) > 0 && isDue:
 		w.reported = now
-		longest := slices.Max(lists.Map(blockers, func(b event.Blocker) float64 { return b.Seconds }))
+		waited := slices.Max(lists.Map(blockers, func(b event.Blocker) float64 { return b.Seconds }))
 		limit := float64(timeout)
 		if lists.All(blockers, func(b event.Blocker) bool { return b.IsLag() }) {
 			// The wait can exceed LagTimeout, because that timeout starts again whenever a broker catches up.
-			limit = max(state.LagTimeout.Seconds(), longest)
+			limit = max(state.LagTimeout.Seconds(), waited)
 		}
 		s.Emit(event.Event{
 			Kind:     event.GateWaiting,
 			Blockers: blockers,
-			Waited:   longest,
+			Waited:   waited,
 			Timeout:  limit,
 			Message:  "Waiting: " + phrase.List("%s", blockers),
 		})

@@ -25,7 +25,7 @@ import (
 // the journal how the run ended. The argument stop is the reason why the loop ended early, or nil.
 func finishRun(l *loop, o Options, stop error) Result {
 	l.session.Stopping = true
-	// -ignore-pause lasts only for this run. So the journal's pause applies again, and slows the copies that continue.
+	// Copies that continue after the run must be slowed during a pause. So -ignore-pause stops applying here.
 	l.session.Pause = cmp.Or(l.session.Pause, l.session.Recorded.PauseAt(l.session.Clock.Now()))
 	writable := !l.session.JournalLost && l.session.Ctx.Err() == nil
 	if writable {
@@ -357,7 +357,7 @@ func countOutsideTopics(sum *plans.Summary, s *plans.Step) {
 func completedAssignments(v *session.View, c *plans.Change) (out []plans.Assignment) {
 	for _, a := range c.Assignments {
 		p := v.Partition(state.TopicPartition{Topic: c.Topic, Partition: a.Partition})
-		// A change of the order alone is done at once, even if the partition's earlier move is still running.
+		// A reorder, such as [1 2] -> [2 1], copies nothing. It counts as done once a running move has it as its target.
 		isReordered := state.SameSet(a.Before, a.After) && p.IsMovingTo(a.After)
 		if !p.IsOn(a.After) && !isReordered {
 			continue

@@ -50,8 +50,10 @@ func suspendedPlans(s *session.Session, plan *plans.Plan) []journal.Suspended {
 	return kept
 }
 
-// replaces reports whether the new plan covers all the work of an earlier plan. The plan of a merge
-// always replaces the plan of an earlier merge, whose unfinished work stays in the journal as pending changes.
+// replaces reports whether the new plan makes an earlier plan unnecessary, because it covers all of that plan's work.
+//
+// The plan of a Git merge applies only the values that the merged commits changed. It replaces the plan of any earlier
+// merge, and no other plan. The earlier merge's unfinished work stays in the journal as pending changes.
 func replaces(plan, earlier *plans.Plan) bool {
 	isMerge, isEarlierMerge := plan.Scope.ByKeys, earlier.Scope.ByKeys
 	if isMerge {

@@ -46,12 +46,13 @@ func (res *Result) verify(s *session.Session, awaitAgreement func(context.Contex
 }
 
 // compareUntilSettled repeats compare while it finds a surprise, which is a difference that the plan does not expect.
-// A broker can answer with old metadata, so a surprise counts only once it has settled: all brokers keep showing it.
+// A difference in the state plans.Temporary is never a surprise. A broker can answer with old metadata, so a surprise
+// counts only once it has settled: all brokers keep showing it.
 func (res *Result) compareUntilSettled(s *session.Session) *state.Snapshot {
 	const longestWait = 2 * time.Second
 	expected := lists.Set(lists.Map(res.Plan.Unmet, plans.Unmet.String))
 	isSurprise := func(u plans.Unmet) bool { return u.State != plans.Temporary && !expected[u.String()] }
-	surprises := settling{began: s.Clock.Now()}
+	tries := settling{began: s.Clock.Now()}
 	wait := session.ShortestWait
 	for try := 1; ; try++ {
 		isRetry := try > 1
@@ -59,7 +60,7 @@ func (res *Result) compareUntilSettled(s *session.Session) *state.Snapshot {
 		if !slices.ContainsFunc(res.Remainder, isSurprise) {
 			return live
 		}
-		isFinal := surprises.askBrokers(s, res, isSurprise)
+		isFinal := tries.askBrokers(s, res, isSurprise)
 		if isFinal || s.Sleep(wait) != nil {
 			return live
 		}
@@ -159,7 +160,7 @@ func topicsToVerify(plan *plans.Plan) []string {
 		lists.Map(plan.Changes, func(c plans.Change) string { return c.Topic }),
 		lists.Map(plan.InFlight, func(m plans.InFlight) string { return m.Topic }),
 		lists.Map(plan.LogDirMoves, func(m plans.LogDirMove) string { return m.Topic }))
-	return state.NotNil(lists.SortedUnique(topics))
+	return state.NotNil(lists.SortedUnique(topics)) // A plan without topics must not read all of them.
 }
 
 // addConfigs reads the configs and cordons that a plan changes, and stores them in live. It skips a topic or a broker

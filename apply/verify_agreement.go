@@ -46,7 +46,8 @@ func brokersDisagree(s *session.Session, plan *plans.Plan, missing []plans.Unmet
 	if concernsReplicas && disagreeOnReplicas(s, topics) {
 		return true
 	}
-	return disagreeOnConfigs(s, configs) || disagreeOnACLs(s, acls) || disagreeOnValues(s, slices.Compact(values))
+	values = slices.Compact(values) // A change with several edits was appended once for each of them.
+	return disagreeOnConfigs(s, configs) || disagreeOnACLs(s, acls) || disagreeOnValues(s, values)
 }
 
 // disagreeOnReplicas compares the partitions and replicas of the named topics, or of all topics for nil.
@@ -70,7 +71,8 @@ func disagreeOnConfigs(s *session.Session, keys []temporary.Key) bool {
 	for _, key := range keys {
 		ask[key] = s.View.LiveBrokers()
 	}
-	shown, _ := s.ReadConfigs(keys, ask) // The caller notices by itself if the run must stop.
+	// The error only means that the run must stop, which the caller notices by itself.
+	shown, _ := s.ReadConfigs(keys, ask)
 	return slices.ContainsFunc(keys, func(key temporary.Key) bool { return shown[key].IsDisputed() })
 }
 

@@ -37,7 +37,7 @@ type Checkpoint struct {
 // last begin record added up to.
 type progress struct {
 	Begin    *Begin                 `json:"begin,omitempty"`
-	Complete bool                   `json:"complete,omitempty"` // The plan has ended. This is State.ended.
+	Complete bool                   `json:"complete,omitempty"` // The whole plan has ended. This is State.ended.
 	Holder   Holder                 `json:"holder"`             // This is the holder of the last run in the history.
 	Since    time.Time              `json:"since"`
 	Spent    time.Duration          `json:"spent_ns,omitempty"`
@@ -151,7 +151,7 @@ func (s *State) restoreProgress(p *progress) {
 	s.finished = p.Finished
 	s.history.holder = p.Holder
 	hasUnfinishedPlan := p.Begin != nil && !p.Complete
-	if hasUnfinishedPlan && len(s.history.runs) > 0 {
+	if hasUnfinishedPlan && len(s.history.runs) > 0 { // While history.plan is set, history.runs must not be empty.
 		s.history.plan = p.Begin.Outline
 	}
 	for _, partition := range p.Ended {

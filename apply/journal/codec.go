@@ -16,12 +16,12 @@ import (
 )
 
 // Version is the format version of the journal's records. ballast reads journals from oldestVersion on.
-// That includes a newer version, unless its journal has an unfinished run. A change of the format must
-// therefore follow these rules:
+// It even reads a journal that is newer than Version, unless that journal has an unfinished run. A change of the
+// format must therefore follow these rules:
 //
 //   - A field keeps its type and its meaning.
 //   - New fields, kinds of records and kinds of open changes can be added. Older readers ignore them,
-//     and keep the fields and the changes in their checkpoints. See UnknownFields and State.Cursors.
+//     but copy the new fields and open changes into their checkpoints. See UnknownFields and State.Cursors.
 //   - Raise Version if an older ballast must not continue or clean up a run of the new one.
 //   - Before a new version is released, add its journals to cmd/ballast/testdata/journals.
 const Version = 5

@@ -26,8 +26,8 @@ type Cursor struct {
 
 	// Commit is the last applied commit. Each of its changes is either in the cluster or in Open.
 	Commit string `json:"commit"`
-	// Behind lists older commits, latest first. If a part of the configuration has errors in Commit, that part stays
-	// at the older commit from which it was last applied.
+	// Behind is for the parts of the configuration that have errors in Commit, and so were not applied from it. It
+	// lists the older commits from which these parts were last applied, latest first.
 	Behind []state.AppliedCommit `json:"behind,omitempty"`
 	// Earlier lists the last few values of Commit, latest first. After a force push, they help to suggest
 	// a commit for -since.
@@ -223,9 +223,10 @@ func changeBetween(before, after Cursor) *cursorChange {
 	change.To.Open = newOrModified
 	change.To.Unknown = before.Unknown
 
-	unchanged := before // This is what change.To looks like if nothing is new or modified.
-	unchanged.Open = nil
-	if len(change.Closed) == 0 && reflect.DeepEqual(change.To, unchanged) {
+	// If the cursors are equal, change.To is the old cursor without its open changes.
+	beforeWithoutOpen := before
+	beforeWithoutOpen.Open = nil
+	if len(change.Closed) == 0 && reflect.DeepEqual(change.To, beforeWithoutOpen) {
 		return nil
 	}
 	return change
@@ -241,6 +242,7 @@ func (s *State) addCursors(r Record) {
 	for name, c := range s.cursors {
 		awaitsCurrentPlan := s.Begin != nil && s.Begin.Outline != nil && s.Begin.Outline.Digest == c.Plan
 		if !awaitsCurrentPlan {
+			// The cursor does not track this plan's requests, so any write may have resolved some of its open changes.
 			mayResolveChanges := r.Kind == KindWrite && len(c.Open) > 0
 			c.Stale = c.Stale || mayResolveChanges
 			s.cursors[name] = c
@@ -254,7 +256,7 @@ func (s *State) addCursors(r Record) {
 		for _, open := range c.Open {
 			open.countCopies(sent)
 			open.noteSent(sent, over, r.At)
-			if closed := open.advance(succeeded); !closed {
+			if isDone := open.advance(succeeded); !isDone {
 				stillOpen = append(stillOpen, open)
 			}
 		}
@@ -277,7 +279,7 @@ func (s *State) requestsIn(r Record) (sent, over, succeeded map[Request]bool) {
 	case r.Answer != nil && w != nil:
 		for i, item := range w.Items {
 			outcome := r.Answer.of(i)
-			hasSucceeded := outcome == Accepted && w.Op != opReassign
+			hasSucceeded := outcome == Accepted && w.Op != opReassign // An accepted move has only started.
 			if hasSucceeded || outcome == Refused {
 				request := Request{w.Op, item}
 				over[request] = true
@@ -308,8 +310,8 @@ func (k *OpenChange) countCopies(sent map[Request]bool) {
 }
 
 // noteSent updates k.Sent: it adds the awaited requests that are being sent, and removes those that are
-// over. The list only helps to compare the live value with k.Expected, so nothing is added if k.Expected
-// is empty.
+// over. The list matters if a later run finds an old value from k.Expected in the cluster. A listed request may then
+// have succeeded, and been reverted by hand. Without k.Expected there is no such check, so nothing is added.
 func (k *OpenChange) noteSent(sent, over map[Request]bool, at time.Time) {
 	k.Sent = slices.DeleteFunc(slices.Clone(k.Sent), func(s Sent) bool {
 		return over[s.Request] || sent[s.Request] // A request that is sent again is added below, with the new time.
@@ -323,7 +325,7 @@ func (k *OpenChange) noteSent(sent, over map[Request]bool, at time.Time) {
 
 // advance removes the requests that have succeeded from Awaits. For a change of the replication factor, it adds
 // the partitions of finished moves to Closed. It reports whether the whole change is now done.
-func (k *OpenChange) advance(succeeded map[Request]bool) (closed bool) {
+func (k *OpenChange) advance(succeeded map[Request]bool) (isDone bool) {
 	if !slices.ContainsFunc(k.Awaits, func(r Request) bool { return succeeded[r] }) {
 		return false
 	}

@@ -48,10 +48,10 @@ func OpenFile(dir, clusterID string) (Log, error) {
 type file struct {
 	path string
 	lock namedLock
-	// request is locked by a command that asks the running one to stop. It is released if the requester exits.
+	// request is a second lock. A command holds it to ask the running one to stop, so the request ends if it exits.
 	request namedLock
-	// held identifies the lock file that was locked, so that Held notices if it is replaced.
-	held fs.FileInfo
+	// lockedFile identifies the lock file that was locked, so that Held notices if it is replaced.
+	lockedFile fs.FileInfo
 	// out is the journal file once it is open for appending, and nil before.
 	out *os.File
 }

@@ -52,8 +52,8 @@ func (l namedLock) take(holder []byte) error {
 func (l namedLock) holder() (holder []byte, held bool, err error) {
 	holder, _ = os.ReadFile(l.holderPath)
 	last := holderOf(holder)
-	isNamed := last.PID != 0
-	if !isNamed || exitedLocally(last) {
+	hasLastHolder := last.PID != 0
+	if !hasLastHolder || exitedLocally(last) {
 		return nil, false, nil
 	}
 	probe := flock.New(l.Path(), flock.SetFlag(os.O_RDONLY))
@@ -95,7 +95,7 @@ func (f *file) Lock(_ context.Context, holder []byte) (err error) {
 	if err := f.lock.take(holder); err != nil {
 		return err
 	}
-	f.held, err = os.Stat(f.lock.Path())
+	f.lockedFile, err = os.Stat(f.lock.Path())
 	return err
 }
 
@@ -103,11 +103,13 @@ func (f *file) Preempt(ctx context.Context, holder []byte) error {
 	err := f.Lock(ctx, holder)
 	isHeldByAnother := errors.As(err, new(heldBy))
 	if !isHeldByAnother {
+		// Lock has succeeded, or has failed for another reason. Either way, nobody needs to stop.
 		return errors.Join(err, f.withdrawRequest())
 	}
 	if f.request.Locked() {
 		return err // An earlier call has already made the request.
 	}
+	// Ask the holder to stop. Even if that works, the lock is not free yet, so Lock's error is returned.
 	return cmp.Or(f.request.take(holder), err)
 }
 
@@ -142,7 +144,7 @@ func (f *file) Held(context.Context) error {
 	if !f.lock.Locked() {
 		return fmt.Errorf("the lock %s is not held", f.lock.Path())
 	}
-	if now, err := os.Stat(f.lock.Path()); err != nil || !os.SameFile(f.held, now) {
+	if now, err := os.Stat(f.lock.Path()); err != nil || !os.SameFile(f.lockedFile, now) {
 		return fmt.Errorf("the lock file %s was deleted or replaced", f.lock.Path())
 	}
 	return nil

@@ -57,7 +57,7 @@ func (s *State) noteFinished(r Record) {
 
 // ReadAsOf reads the journal for a command that has read the cluster first. Pass the time at which that read began.
 // The result still has the moves and temporary settings that a run has finished since then, so it matches the read.
-// It must not decide a write, unless j holds the lock. ReadAsOf fails as Read does.
+// Do not base a write on the result, unless j holds the lock. ReadAsOf fails as Read does.
 func (j *Journal) ReadAsOf(ctx context.Context, began time.Time) (*State, error) {
 	recorded, err := j.Latest(ctx)
 	if j.locked {

@@ -118,7 +118,7 @@ func (h *history) add(r Record) {
 	}
 	ends := r.Kind == KindStop || r.Kind == KindEnd
 	// A cancel, or an apply that finds nothing left to do, writes only an end record. Such a run gets its own
-	// entry. Its holder tells it apart from the run before.
+	// entry. It is recognized by a lock holder that differs from that of the last run.
 	endsWithoutStart := ends && r.Holder != nil && !r.Holder.isSame(h.holder)
 	if h.startsRun(r) || endsWithoutStart {
 		h.start(r)
@@ -131,8 +131,8 @@ func (h *history) add(r Record) {
 // startsRun reports whether a record is a begin or resume record that gets a new entry.
 func (h *history) startsRun(r Record) bool {
 	if r.Kind == KindBegin && r.Begin.Waiting {
-		// This record only makes a suspended plan resumable again. But the methods end and History need at least one
-		// entry.
+		// This record only makes a suspended plan resumable again, so it usually gets no entry. An empty history is the
+		// exception, because the methods end and History need a last run while h.plan is set.
 		return len(h.runs) == 0
 	}
 	return r.Kind == KindBegin || r.Kind == KindResume

@@ -84,7 +84,8 @@ func (s storedItem) item(op Op) Item {
 }
 
 // storedRequest is the stored form of Request. It also serves Sent, Copy and requestOutcome, which each add one field.
-// For example, Sent sets At to the address of its own field, which encode then reads and decode fills.
+// These fields are pointers into the caller's value. With storedRequest{At: &sent.At}, encode reads sent.At, and decode
+// fills it.
 type storedRequest struct {
 	Op Op `json:"op"`
 	storedItem

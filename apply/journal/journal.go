@@ -56,7 +56,7 @@ type Journal struct {
 	log     Log
 	cluster string
 	locked  bool
-	// heldByAnother is the result of WasHeldByAnother.
+	// heldByAnother is true if the last call of Lock, Preempt or HeldBy has found another holder.
 	heldByAnother bool
 
 	state *State
@@ -312,7 +312,7 @@ func (j *Journal) append(ctx context.Context, r Record) error {
 	canShrink := r.Kind == KindBegin || r.Kind == KindEnd || r.Kind == KindCursor
 	hasGrown := j.records.bytes >= j.nextCheckpointBytes
 	isWorthTrying := j.records.bytes >= minSaving && (hasGrown || canShrink)
-	// A checkpoint must not separate the record of a write to the cluster from the record of Kafka's answer.
+	// An answer record refers to the write record right before it, so no checkpoint may come between the two.
 	awaitsAnswer := r.Kind == KindWrite
 	if awaitsAnswer || !isWorthTrying {
 		return nil
@@ -331,7 +331,7 @@ func (j *Journal) checkpoint(ctx context.Context, force bool) error {
 	if err != nil {
 		return err
 	}
-	// A third of the old size is half of the new size: from 300 kB to 200 kB, the saving is 100 kB.
+	// To save a third of the log, a checkpoint must save half of its own size. So 200 kB must replace 300 kB or more.
 	neededSaving := max(len(text)/2, minSaving)
 	j.nextCheckpointBytes = len(text) + neededSaving
 	if !force && j.records.bytes < j.nextCheckpointBytes {

@@ -23,8 +23,8 @@ type Placement struct {
 	Unanswered bool `json:"unanswered,omitempty"`
 }
 
-// IsRecent reports whether a broker can still show earlier replicas. At can come from the clock of another machine,
-// and so can be later than now.
+// IsRecent reports whether a lagging broker can still show the replicas from before this placement. It uses the
+// absolute time difference, because At can come from a machine whose clock is ahead.
 func (p Placement) IsRecent(now time.Time) bool { return now.Sub(p.At).Abs() < state.LagTimeout }
 
 // addPlacements updates Placements with the next record.
@@ -41,7 +41,7 @@ func (s *State) addPlacements(r Record) {
 		}
 	case r.Kind == KindAnswer && s.Last.Write != nil:
 		s.answerPlacements(s.Last.Write, r)
-	case r.Kind == KindEnded, r.Arrived: // Arrived marks moves that finished without completing a task of the plan.
+	case r.Kind == KindEnded, r.Arrived: // In both cases, the partitions have reached the targets of their moves.
 		for _, move := range r.Moves {
 			s.place(move, move.After, r.At)
 		}

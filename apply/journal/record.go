@@ -24,9 +24,9 @@ const (
 	KindEnded      Kind = "ended"      // Moves of ballast have ended as planned.
 	KindLost       Kind = "lost"       // Moves of ballast are over, but did not end as planned.
 	KindReleased   Kind = "released"   // Temporary settings were restored, or somebody else has changed them.
-	KindCordons    Kind = "cordons"    // A drain is about to extend somebody else's cordons.
+	KindCordons    Kind = "cordons"    // A drain is about to add log dirs to an existing cordoned.log.dirs.
 	KindLifted     Kind = "lifted"     // Cordons are about to be lifted, or were restored.
-	KindCursor     Kind = "cursor"     // The last applied commit or the open changes have changed.
+	KindCursor     Kind = "cursor"     // A Cursor has changed, for example its last applied commit.
 	KindPace       Kind = "pace"       // The speed of the copies is recorded for `ballast status`.
 	KindPause      Kind = "pause"      // A pause begins, or is lifted.
 	KindStop       Kind = "stop"       // A run has stopped before the plan was done.
@@ -60,7 +60,8 @@ type Record struct {
 	// Moves and LogDirMoves are set in records of KindEnded and KindLost.
 	Moves       []plans.Move       `json:"moves,omitempty"`
 	LogDirMoves []plans.LogDirMove `json:"log_dir_moves,omitempty"`
-	// Arrived is set in a record of KindLost if its moves have finished, but did not complete a task of the plan.
+	// Arrived is set in a record of KindLost if its moves have reached their targets, although that completed no task
+	// of the plan.
 	Arrived bool `json:"arrived,omitempty"`
 	// Note says why the run has stopped (KindStop), or why it is incomplete (KindEnd).
 	Note string `json:"note,omitempty"`

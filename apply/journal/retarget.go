@@ -30,8 +30,9 @@ func (s *State) OwnsMove(tp state.TopicPartition, target []state.BrokerID) bool 
 		return false
 	}
 	hasTarget := func(m plans.Move) bool { return state.SameSet(m.After, target) }
-	awaitsRetarget := state.SameSet(s.Retargets[tp].Earlier, target)
-	return hasTarget(latest) || awaitsRetarget || slices.ContainsFunc(s.finishedMoves[tp], hasTarget)
+	// Until Kafka has answered a retarget, the partition may still be moving to the earlier target.
+	isEarlierTarget := state.SameSet(s.Retargets[tp].Earlier, target)
+	return hasTarget(latest) || isEarlierTarget || slices.ContainsFunc(s.finishedMoves[tp], hasTarget)
 }
 
 // MoveOf returns a partition's entry in Moves. If a retarget got no answer, and the live partition p still has the
@@ -44,9 +45,9 @@ func (s *State) MoveOf(tp state.TopicPartition, p *state.Partition) plans.Move {
 	return m
 }
 
-// InheritedCopies returns the copies that each retargeted move has taken over from the earlier move, and that Kafka no
-// longer lists as being added. Kafka can end the new move before these copies are in sync. For a move that has ended,
-// the result has only the copies that are still catching up.
+// InheritedCopies returns, for each retargeted partition, the brokers that the earlier move has added and that Kafka no
+// longer lists in Adding. Kafka can end the new move before these replicas are in sync. Once it has ended, the result
+// has only the brokers that are still catching up.
 func (s *State) InheritedCopies(live *state.Snapshot) map[state.TopicPartition][]state.BrokerID {
 	inherited := map[state.TopicPartition][]state.BrokerID{}
 	for tp, r := range s.Retargets {
@@ -82,7 +83,7 @@ func (s *State) answerMove(m plans.Move, outcome Outcome) {
 	if outcome == Refused {
 		m.After = retarget.Earlier
 	}
-	retarget.Earlier = nil
+	retarget.Earlier = nil // The answer has settled which of the two moves is running.
 	s.Moves[tp] = m
 	s.Retargets[tp] = retarget
 }

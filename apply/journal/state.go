@@ -28,18 +28,19 @@ type State struct {
 	Settings map[temporary.Key]temporary.Setting
 	// Cordons holds each broker's cordoned.log.dirs as it was before a drain last added log dirs to that config.
 	Cordons map[state.BrokerID]string
-	// Lifted holds the value of cordoned.log.dirs of each broker whose cordon a demotion may have lifted.
+	// Lifted holds the cordoned.log.dirs to restore, for each broker whose cordon a demotion may have lifted.
 	Lifted  map[state.BrokerID]string
 	cursors map[string]Cursor
 	history history
 	// pause is the latest pause, which may have ended.
 	pause *Pause
-	// finished holds the moves and settings that were removed recently, oldest first.
+	// finished holds the entries that have recently left Moves and Settings, oldest first.
 	finished []finished
 	// finishedMoves is set only in a result of Journal.ReadAsOf. It has the moves that have finished or were replaced
 	// since the given time. A partition can have several, such as the two stages of a repair.
 	finishedMoves map[state.TopicPartition][]plans.Move
 
+	// These hold the JSON fields of newer versions of ballast, so that the next checkpoint keeps them.
 	unknownInRecords, unknownInCheckpoint UnknownFields
 
 	// The second group of fields is about the latest plan. Once that plan has ended, a checkpoint drops
@@ -145,9 +146,9 @@ func (s *State) Unfinished() bool {
 // NextCommand returns the command that continues the unfinished apply, or nil if all have ended. The snapshot
 // needs only metadata, and can be nil.
 //
-// A plan cannot be resumed once another plan, such as a demotion, has changed its replica lists. The command then
-// applies the old plan's addresses with -target, because a full apply would also undo manual fixes. If there are too
-// many addresses, the command is `ballast plan`.
+// A plan cannot be resumed once another plan, such as a demotion, has changed the replicas of its partitions. The
+// command is then a new apply, with a -target for each address of the old plan. A full apply would also undo manual
+// fixes. If there are too many addresses, the command is `ballast plan`.
 func (s *State) NextCommand(live *state.Snapshot) phrase.Command {
 	if !s.Unfinished() {
 		return nil
@@ -156,10 +157,10 @@ func (s *State) NextCommand(live *state.Snapshot) phrase.Command {
 	if err != nil {
 		return phrase.PlanCommand
 	}
-	isMerge := p.Scope.ByKeys
-	targetsSingleSettings := !isMerge && len(p.Scope.Keys) > 0
+	appliesOnlyChanged := p.Scope.ByKeys // The plan has only the values that its commits have changed.
+	targetsSingleSettings := !appliesOnlyChanged && len(p.Scope.Keys) > 0
 	switch {
-	case isMerge:
+	case appliesOnlyChanged:
 		return phrase.ApplyChangedCommand
 	case live == nil || !plans.HasStaleReplicas(p, live):
 		return phrase.ResumeCommand
@@ -205,6 +206,7 @@ func (s *State) add(r Record) {
 			s.Ended[move.Key()] = true
 		}
 	case KindLost:
+		// Forget each move together with its requests, so that its task counts as never sent.
 		for _, move := range r.Moves {
 			s.forgetMove(move.Key())
 			delete(s.Cancels, move.Key())
@@ -219,7 +221,8 @@ func (s *State) add(r Record) {
 	case KindPace:
 		s.Pace = r.Pace
 	case KindPause:
-		// No run was active since the last record. Shift the start, so that a resume does not add that time to Spent.
+		// A resume adds the time from s.since to the last record to Spent. This record comes after the run has stopped,
+		// so move s.since forward by the time in between.
 		idle := r.At.Sub(s.Last.At)
 		s.since = s.since.Add(idle)
 	case KindStop:
@@ -243,7 +246,7 @@ func (s *State) addWrite(w *Write) {
 	}
 	for _, move := range w.Moves {
 		switch w.Op {
-		case opReassign:
+		case opReassign: // The new move replaces what is known about the partition's previous move.
 			s.Moves[move.Key()] = move
 			delete(s.Retargets, move.Key())
 			delete(s.Ended, move.Key())
@@ -266,8 +269,8 @@ func (s *State) addWrite(w *Write) {
 }
 
 // reorderMove applies a demotion's replica order to the record of a running move, so that a cancel does not put the
-// demoted broker first again. For example, demoting broker 1 turns [1 2 3] -> [1 2 4] into [2 1 3] -> [2 4 1]. The
-// record stays if Kafka refuses the demotion, because the move continues.
+// demoted broker first again. For example, demoting broker 1 turns [1 2 3] -> [1 2 4] into [2 1 3] -> [2 4 1].
+// If Kafka refuses the demotion, the move continues, and its record keeps the new order.
 func (s *State) reorderMove(demotion plans.Move) {
 	if !s.OwnsMove(demotion.Key(), demotion.After) {
 		return

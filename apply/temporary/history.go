@@ -34,9 +34,9 @@ func (h *History) Add(record Setting) {
 	}
 }
 
-// WithShown checks whether this run has written the value that a broker shows. If so, it returns a copy of
-// the record that has this value in Ours. Otherwise it returns the record itself. Both arguments can be
-// nil.
+// WithShown makes a record recognize an older value of this run that a lagging broker still shows. If Ours has
+// dropped that value, WithShown returns a copy of the record that has it again. Otherwise it returns the record
+// itself. Both arguments can be nil.
 func (h *History) WithShown(record *Setting, shown *string) *Setting {
 	if record == nil || shown == nil {
 		return record

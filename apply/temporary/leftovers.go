@@ -52,15 +52,15 @@ func LowMinISRs(s *state.Snapshot) (topics []*state.Topic, inherited int) {
 // result has both the broker's key and the default's key.
 func RefillThrottles(s *state.Snapshot) map[Key]state.BrokerID {
 	needed := map[Key]state.BrokerID{}
-	refills := refillingBrokers(s)
-	if len(refills) == 0 {
+	isRefilling := refillingBrokers(s)
+	if len(isRefilling) == 0 {
 		return needed
 	}
 	rateOfList := map[string]string{state.FollowerList: state.FollowerRate, state.LeaderList: state.LeaderRate}
 	for i := range s.Topics {
 		t := &s.Topics[i]
 		for list, rate := range rateOfList {
-			for throttled, refilling := range listedForRefill(t, list, refills) {
+			for throttled, refilling := range listedForRefill(t, list, isRefilling) {
 				broker := s.Broker(throttled)
 				if broker == nil {
 					continue
@@ -84,20 +84,18 @@ func RefillThrottles(s *state.Snapshot) map[Key]state.BrokerID {
 // listedForRefill yields each broker that a topic's throttled replica list slows during a refill, together with the
 // refilling broker. The follower list slows the refilling broker, and the leader list slows its sources.
 func listedForRefill(
-	t *state.Topic, list string, refills map[state.BrokerID]bool,
+	t *state.Topic, list string, isRefilling map[state.BrokerID]bool,
 ) iter.Seq2[state.BrokerID, state.BrokerID] {
 	return func(yield func(throttled, refilling state.BrokerID) bool) {
 		entries := entriesOf(t.Config[list].Value)
 		for i := range t.Partitions {
 			p := &t.Partitions[i]
-			for _, refilling := range lists.Filter(p.Replicas, func(id state.BrokerID) bool { return refills[id] }) {
+			for _, refilling := range lists.Filter(p.Replicas, func(id state.BrokerID) bool { return isRefilling[id] }) {
 				for _, id := range p.Replicas {
-					listApplies := id != refilling // The leader list is about the sources.
-					if list == state.FollowerList {
-						listApplies = id == refilling
-					}
+					slowsSource := list != state.FollowerList && id != refilling
+					slowsRefilling := list == state.FollowerList && id == refilling
 					isListed := entries["*"] || entries[fmt.Sprintf("%d:%d", p.ID, id)]
-					if listApplies && isListed && !yield(id, refilling) {
+					if (slowsSource || slowsRefilling) && isListed && !yield(id, refilling) {
 						return
 					}
 				}
@@ -107,7 +105,8 @@ func listedForRefill(
 }
 
 // refillingBrokers returns the live brokers with a replica that lacks more than a tenth of its data, or an
-// unknown part. A broker that has only restarted lacks less, and a throttle just keeps it out of the ISR.
+// unknown part. A broker that has only restarted lacks less. It does not count, because throttling it would only
+// delay its return to the ISR.
 func refillingBrokers(s *state.Snapshot) map[state.BrokerID]bool {
 	refills := map[state.BrokerID]bool{}
 	for _, p := range s.Partitions {

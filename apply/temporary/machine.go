@@ -75,7 +75,7 @@ func Set(key Key, record *Setting, want string, seen Observed, attempt Attempt) 
 	if changedByOthers {
 		return setAfterChange(*record, want, seen, attempt)
 	}
-	// After a restore, the latest write is the earlier value, and no longer record.Latest.
+	// If the record is Restored, ballast's last write was Prior, so the wanted value must be written again.
 	lastWriteIsWanted := !record.Restored && state.SameOverride(record.Latest(), next.Latest())
 	switch {
 	case lastWriteIsWanted && state.SameOverride(seen.Own, next.Latest()):
@@ -98,9 +98,9 @@ func setFirst(key Key, want string, seen Observed, attempt Attempt) (Action, Set
 	switch inEffect := parseCount(seen.Effective.Value); {
 	case inEffect == unknownMinISR:
 		return Wait, Setting{}
-	case inEffect <= parseCount(want):
+	case inEffect <= parseCount(want): // It is low enough already.
 		return InPlace, Setting{}
-	case seen.Own == nil:
+	case seen.Own == nil: // The topic has no override, so record the value that it inherits.
 		next.Inherited = &seen.Effective
 	}
 	return Write, next
@@ -132,7 +132,7 @@ func (s Setting) withoutOurs(value *string) *string {
 		return value
 	}
 	ours := entriesOf(s.Ours...)
-	if s.Prior != nil {
+	if s.Prior != nil { // The lists that ballast writes also repeat the earlier entries, which are not ballast's.
 		for entry := range entriesOf(*s.Prior) {
 			delete(ours, entry)
 		}
@@ -169,14 +169,14 @@ func (s Setting) with(want, suffix string, shown *string) Setting {
 		want = withSuffix(want, s.Suffix)
 	}
 	showsOurs := s.IsOurs(shown)
-	// The wanted value moves to the end. Older values with the suffix need no entry, since it marks them as ballast's.
+	// Put the wanted value last in Ours. Drop older values that end in the suffix, which already marks them as ballast's.
 	isRedundant := func(value string) bool { return value == want || s.hasSuffix(value) }
 	ours := slices.DeleteFunc(slices.Clone(s.Ours), isRedundant)
 	ours = append(ours, want)
 	s.Ours = ours[max(len(ours)-keptValues, 0):]
 	hasDroppedShown := showsOurs && !s.IsOurs(shown)
 	if hasDroppedShown {
-		s.Ours[0] = *shown
+		s.Ours[0] = *shown // It takes the place of the oldest value.
 	}
 	s.Restored = false
 	return s
@@ -213,13 +213,14 @@ func Release(record Setting, seen Observed, inherited int) Action {
 	case asBefore && record.Restored:
 		return Forget
 	case asBefore:
-		// Write the earlier value anyway. The broker may lag, and ballast's value may still arrive there.
+		// The broker shows the earlier value, but may just not have ballast's value yet. So restore anyway.
 		return Restore
 	case !record.IsOurs(seen.Own):
 		return Yield
 	case !record.IsMinISR():
 		return Restore
 	}
+	// The config is a min ISR that has ballast's value. Restore it only if that does not lower it.
 	switch afterRestore := record.PriorMinISR(inherited); {
 	case afterRestore == unknownMinISR:
 		return Wait
@@ -258,8 +259,8 @@ func WithoutHolds(s *state.Snapshot, records []Setting) *state.Snapshot {
 		if !record.IsMinISR() || t == nil {
 			continue
 		}
-		isStillHeld := !record.IsOfDeletedTopic(t) && record.IsOurs(record.OwnValue(t.Config))
-		if !isStillHeld {
+		stillHasOurValue := !record.IsOfDeletedTopic(t) && record.IsOurs(record.OwnValue(t.Config))
+		if !stillHasOurValue {
 			continue
 		}
 		prior := record.Inherited

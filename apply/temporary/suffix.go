@@ -9,7 +9,7 @@ import (
 	"ballast/state"
 )
 
-// A steered rate is a throttle that the run keeps adjusting, for example to the write delay. It can change
+// A steered rate is a throttle that the run keeps adjusting, for example to keep the write delay low. It can change
 // thousands of times in a long run, which is too often to record in the journal. So all of its values end
 // in the same three digits, the suffix, and the journal records only that. A later run recognizes
 // ballast's values by their suffix.
@@ -49,8 +49,8 @@ func (s Setting) hasSuffix(value string) bool {
 	return s.Suffix != "" && strings.HasSuffix(value, s.Suffix)
 }
 
-// Covers reports whether the journal's record s makes it unnecessary to record next, a newer record of the
-// same config. That is the case if a later run could restore the config from s alone.
+// Covers reports whether the journal can skip next, a newer record of the same config as s. That is the case for a
+// steered rate if s already recognizes all values of next, and restores the same value.
 func (s Setting) Covers(next Setting) bool {
 	isBeingSteered := s.Suffix != "" && !s.Restored
 	hasNewValue := slices.ContainsFunc(next.Ours, func(value string) bool { return !s.hasWritten(&value) })

@@ -16,8 +16,8 @@ type Want struct {
 	Brokers []state.BrokerID
 	// Steered is true for a rate that changes often. Its last digits are replaced by the run's suffix.
 	Steered bool
-	// Awaited is true if a task starts as soon as the value is confirmed. Such a value is read again in
-	// every round.
+	// Awaited is true if a task starts as soon as brokers have confirmed the value. They must confirm such a value
+	// again in every round.
 	Awaited bool
 }
 

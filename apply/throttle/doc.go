@@ -11,7 +11,7 @@
 //  3. Multiplicative decrease: if the delay grows by more than max_write_delay, the rate is cut at once.
 //  4. If the delay stays that high, or returns within 30 s, the copies pause until the producers' queues have
 //     drained. Meanwhile the rate halves every 2 s. Slow start then raises it again.
-//  5. For 30 s after a cut, a broker whose rate is far below its best aims at a lower delay.
+//  5. For 30 s after a cut, a broker whose rate is far below its highest throughput aims at a lower delay.
 //  6. A rate only grows while it is in use, and stays between 100 kB/s and the ceiling.
 //
 // A broker is on a ramp while its rate changes every second, and otherwise at rest. A copy transfers two things: its

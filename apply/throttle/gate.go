@@ -85,7 +85,7 @@ const (
 func (r *Rates) StartSlowly() {
 	r.isSlowStart = true
 	r.usual = firstRate
-	r.inherited = nil // the earlier run may have lowered its throttles for a delay that is over
+	r.inherited = nil // an earlier run's throttles may be low because of a past delay, so they must not cap the rates
 	clear(r.brokers)
 	clear(r.quotas)
 }
@@ -94,13 +94,13 @@ func (r *Rates) StartSlowly() {
 // as having no delay.
 func (r *Rates) Steer(now time.Time, readings map[state.BrokerID]delay.Reading) {
 	for id, b := range r.brokers {
-		// A ramp lasts for as long as the rate keeps changing.
+		// Extend the ramp while the rate keeps changing: it falls during a pause, or it was rising at the last reading.
 		wasClimbing := b.isRamping(b.measuredAt) && b.isRising
 		if b.paused || wasClimbing {
 			b.ramp(now)
 		}
 		if b.paused {
-			b.copyingSince = now
+			b.copyingSince = now // leave the pause out of the measured throughput
 		}
 		wasHigh, rateBefore := b.isHigh, b.rate
 		b.addReading(now, readings[id].Ratio())
@@ -108,7 +108,7 @@ func (r *Rates) Steer(now time.Time, readings map[state.BrokerID]delay.Reading) 
 			b.paused = false
 		}
 		switch {
-		case b.used() == 0: // it copies nothing
+		case b.usableRate() == 0: // it copies nothing
 		case now.Sub(b.cutAt) < cutInterval: // the last cut has not taken effect yet
 		case b.isHigh:
 			r.cut(now, id, wasHigh)
@@ -117,7 +117,7 @@ func (r *Rates) Steer(now time.Time, readings map[state.BrokerID]delay.Reading) 
 		}
 		r.noteLowest(now, b)
 		b.noteWorst(readings[id], rateBefore)
-		if !b.isHigh {
+		if !b.isHigh { // remember the highest throughput that has kept the delay within the limit
 			throughput, _ := r.throughput(id, quotaWindow)
 			b.highest = max(b.highest, min(throughput, r.rateOf(b)))
 			r.highest = max(r.highest, b.highest)
@@ -128,9 +128,9 @@ func (r *Rates) Steer(now time.Time, readings map[state.BrokerID]delay.Reading) 
 	}
 }
 
-// used returns how much of the broker's rate its copies can use, in bytes per second. It is 0 if the broker
+// usableRate returns how much of the broker's rate its copies can use, in bytes per second. It is 0 if the broker
 // has no copy.
-func (b *broker) used() float64 {
+func (b *broker) usableRate() float64 {
 	if b.movesLogDir {
 		return b.rate
 	}
@@ -167,8 +167,8 @@ func (b *broker) addReading(now time.Time, ratio float64) {
 }
 
 // sensitivity returns the factor, from 1 to 2, by which a measured delay is multiplied. It is above 1 for a
-// while after a cut, if the broker's rate is far below its best. Clients are then filling the broker's links,
-// and their backlog only drains if the delay stays well below the usual target.
+// while after a cut, if the broker's rate is far below its highest throughput. Clients are then filling the broker's
+// links, and their queued writes only drain if the delay stays well below the usual target.
 func (b *broker) sensitivity(now time.Time) float64 {
 	if now.Sub(b.cutAt) >= relapseTime {
 		return 1
@@ -197,9 +197,9 @@ func (r *Rates) cut(now time.Time, id state.BrokerID, wasHigh bool) {
 	sinceCut := now.Sub(b.cutAt)
 	switch {
 	case sinceCut >= quotaWindow: // there was no recent cut
-		r.lower(b, min(b.used(), r.achieved(now, id)), cutFactor)
+		r.lower(b, min(b.usableRate(), r.achieved(now, id)), cutFactor)
 		b.threshold = b.rate
-	case wasHigh: // the last cut has not helped; the broker itself may have stalled, so keep its threshold
+	case wasHigh: // the last cut has not helped, so the copies may not be the cause; leave the threshold as it is
 		r.lower(b, b.rate, deepCutFactor)
 	default: // the delay fell after the last cut, and is already high again
 		b.threshold = max(cutFactor*r.rateOf(b), r.floor())
@@ -215,8 +215,8 @@ func (r *Rates) cut(now time.Time, id state.BrokerID, wasHigh bool) {
 	b.isRising = false
 }
 
-// lower multiplies the rate that a broker's copies really use by a factor, and makes that the broker's
-// rate. The rate does not fall below r.floor().
+// lower sets a broker's rate to factor times inUse, the bytes per second that its copies really use. If inUse is above
+// the present rate, it starts from that rate instead. The rate does not fall below r.floor().
 func (r *Rates) lower(b *broker, inUse, factor float64) {
 	b.rate = max(factor*min(inUse, r.rateOf(b)), r.floor())
 }
@@ -225,7 +225,7 @@ func (r *Rates) lower(b *broker, inUse, factor float64) {
 func (r *Rates) adjust(now time.Time, id state.BrokerID) {
 	b := r.brokers[id]
 	before := b.rate
-	isRateInUse := b.used() >= b.rate/2
+	isRateInUse := b.usableRate() >= b.rate/2
 	switch {
 	case b.paused: // the longer the queues take to drain, the less room there is for copies
 		r.lower(b, b.rate, math.Sqrt(deepCutFactor)) // two adjustments make one deep cut
@@ -233,7 +233,7 @@ func (r *Rates) adjust(now time.Time, id state.BrokerID) {
 		// The step grows from nothing at easingDelay to restStep at the limit.
 		step := restStep * (b.delayRatio - easingDelay) / (1 - easingDelay)
 		r.lower(b, r.achieved(now, id), 1-step)
-		if !b.isRamping(now) { // on a ramp, the average is too short to say much
+		if !b.isRamping(now) { // on a ramp, delayRatio covers only a second, too little to set the threshold by
 			b.threshold = b.rate
 		}
 	case isRateInUse && b.rate < float64(r.ceiling):
@@ -257,8 +257,8 @@ func (r *Rates) raise(now time.Time, id state.BrokerID) {
 		b.ramp(now)
 	}
 	// Keep the rate near the throughput. A much higher rate would be untested, and would hit the broker all at once
-	// when the copies can use it. The delay can grow faster than the load, so room for four times the delay allows
-	// only twice the throughput.
+	// when the copies can use it. The delay can grow faster than the load, hence the square root: at a quarter of the
+	// target delay, the rate may be twice the throughput.
 	const maxFactor = 8
 	roomForDelay := rampTarget / b.delayRatio
 	safeRate := r.achieved(now, id) * min(math.Sqrt(roomForDelay), maxFactor)
@@ -269,11 +269,11 @@ func (r *Rates) raise(now time.Time, id state.BrokerID) {
 // nextHigherRate returns a broker's rate after one step up. The step shrinks to 0 as the delay nears its target.
 func (r *Rates) nextHigherRate(now time.Time, b *broker) float64 {
 	if !b.isRamping(now) {
-		// Latency spikes lower the throttle, so raise it slowly under jitter.
+		// The more the delay varies, the smaller the step, because the next spike would lower the rate again.
 		spike := b.delayRatio + spikeMargin*b.deviation
 		headroom := max(1-spike/easingDelay, 0)
-		// A broker far below the fastest one takes larger steps. Otherwise faster brokers that share its producers
-		// would use up the allowed delay.
+		// A broker far below the fastest one takes larger steps for its rate, so that it can catch up. Otherwise faster
+		// brokers with the same producers would raise the delay first, and leave it no room.
 		fastest := max(b.rate, r.highest)
 		geometricMean := math.Sqrt(b.rate * fastest)
 		step := restStep * geometricMean
@@ -282,18 +282,18 @@ func (r *Rates) nextHigherRate(now time.Time, b *broker) float64 {
 	}
 	headroom := max(1-b.delayRatio/rampTarget, 0)
 	switch {
-	case b.rate < b.threshold:
+	case b.rate < b.threshold: // slow start
 		return min(b.rate*(1+slowStartStep*headroom*headroom), b.threshold)
 	case now.Sub(r.began) < startPeriod:
 		return b.rate * (1 + rampStep*headroom)
 	}
-	return b.rate // the ramp ends
+	return b.rate // the rate stops rising, so Steer stops extending the ramp
 }
 
 // noteLowest tracks how long a broker has been at the lowest rate. A small rise does not reset that time.
 func (r *Rates) noteLowest(now time.Time, b *broker) {
 	switch {
-	case b.used() == 0, b.rate > recoveredRate:
+	case b.usableRate() == 0, b.rate > recoveredRate:
 		b.lowestSince = time.Time{}
 	case b.rate <= r.floor() && b.lowestSince.IsZero():
 		b.lowestSince = now
@@ -310,11 +310,11 @@ func (b *broker) noteWorst(latest delay.Reading, rateBefore float64) {
 }
 
 // updateUsual finds the rate for brokers that begin to copy later. It is the median rate of the copying brokers, each
-// capped at twice its throughput. With a slow start per broker, a long run's rates would never settle.
+// capped at twice its throughput. If each new broker began at firstRate instead, a long run's rates would never settle.
 func (r *Rates) updateUsual(now time.Time) {
 	var rates []float64
 	for id, b := range r.brokers {
-		if b.used() > 0 {
+		if b.usableRate() > 0 {
 			rates = append(rates, min(b.rate, 2*r.achieved(now, id)))
 		}
 	}

@@ -92,10 +92,10 @@ func (r *Rates) Limit(now time.Time) (limit Limit, slowed []state.BrokerID) {
 		wasCutRecently := now.Sub(b.cutAt) < relapseTime
 		staysCut := wasCutRecently && !b.isRising
 		hasRaisedDelay := !b.isCalm()
-		sparesProducers := hasRaisedDelay || staysCut
+		isSlowedByDelay := hasRaisedDelay || staysCut
 		switch {
-		case b.used() == 0: // It copies nothing.
-		case r.isHeldBelowCeiling(b) && sparesProducers:
+		case b.usableRate() == 0: // It copies nothing.
+		case r.isHeldBelowCeiling(b) && isSlowedByDelay:
 			slowed = append(slowed, id)
 		case r.isHeldBelowCeiling(b) && b.isRising:
 			limit = BySlowStart
@@ -110,7 +110,8 @@ func (r *Rates) Limit(now time.Time) (limit Limit, slowed []state.BrokerID) {
 	return limit, nil
 }
 
-// Gated reports whether the control of the write delay keeps any copy below the ceiling. It is unrelated to ByGate.
+// Gated reports whether the rate that [Rates.Steer] has chosen keeps any copy below the ceiling. It is unrelated to
+// ByGate, which is about moves that cannot start.
 func (r *Rates) Gated() bool {
 	return slices.ContainsFunc(slices.Collect(maps.Values(r.brokers)), r.isHeldBelowCeiling)
 }

@@ -42,7 +42,7 @@ type quota struct {
 	writtenAt time.Time
 }
 
-// next notes a demand, and returns the value that meets it.
+// next adds a demand to the quota's history, and returns the throttle that meets it. It does not set q.value.
 //
 // Kafka compares a throttle with the mean rate over its window. So raising a throttle releases eleven seconds' worth of
 // the increase in one burst. Lowering it stops the copies for seconds, and then lets them run at the old rate. Both
@@ -78,22 +78,23 @@ func (q *quota) onRamp(now time.Time, want demand) float64 {
 	wasCut := !want.cutAt.IsZero()
 	isMeasured := len(q.copied) > 1
 	if wasCut && isMeasured {
-		pastBytes = q.withoutUnused(now, want, pastBytes, pastSeconds)
+		pastBytes = q.estimatePassed(now, want, pastBytes, pastSeconds)
 	}
 	nextBytes := want.total() * rampInterval.Seconds()
 	return (pastBytes + nextBytes) / (pastSeconds + rampInterval.Seconds())
 }
 
-// withoutUnused estimates how many of the bytes demanded in the past seconds have really passed. If the throttle also
+// estimatePassed returns how many of the bytes demanded in the past seconds have really passed. If the throttle also
 // counted the unused bytes, Kafka would let the copies spend them in one burst.
-func (q *quota) withoutUnused(now time.Time, want demand, demanded, seconds float64) float64 {
+func (q *quota) estimatePassed(now time.Time, want demand, demanded, seconds float64) float64 {
 	const allowedBurstSeconds = 0.25
 	measuredAt := q.copied[len(q.copied)-1].at
 	unmeasured := min(max(now.Sub(measuredAt), 0), pastWindow)
 	copied, _ := q.copied.lastOf(pastWindow - unmeasured)
-	if copied <= 0 { // Kafka's window begins anew
+	if copied <= 0 { // nothing has passed lately, so Kafka starts a new window, with no unused bytes to spend
 		return demanded
 	}
+	// Assume that the backlog has passed at the demanded rate since the last measurement.
 	backlogSince := (unmeasured.Seconds() + allowedBurstSeconds) * want.backlog
 	liveWrites := seconds * want.live
 	passed := copied + backlogSince + liveWrites
@@ -120,7 +121,7 @@ func (q *quota) isUrgent(value float64, want demand) bool {
 func (q *quota) isWorthWriting(value float64, want demand) bool {
 	tolerance := leastChange * want.backlog
 	errorOfEstimate := 0.1 * want.live
-	maxExcess := max(0.25*want.backlog, firstRate) // an excess speeds up the backlog
+	maxExcess := max(0.25*want.backlog, firstRate) // cap the excess, since the backlog takes what live writes leave
 	harmlessExcess := min(errorOfEstimate, maxExcess)
 	mustRise := value > q.value+tolerance
 	mustFall := value < q.value-tolerance-harmlessExcess

@@ -67,8 +67,8 @@ func (r *Rates) Of(id state.BrokerID) int64 {
 	return int64(min(r.usual, float64(r.ceiling)))
 }
 
-// AfterCut returns the rate that should now pass a throttle, including live writes. It returns 0 unless a high
-// write delay has cut that throttle at some time.
+// AfterCut returns the rate that should now pass a throttle that a high write delay has cut at some time. The rate
+// includes live writes. For a throttle that was never cut, it returns 0.
 func (r *Rates) AfterCut(key temporary.Key) int64 {
 	if q := r.quotas[key]; q != nil && !q.last.cutAt.IsZero() {
 		return int64(q.last.backlog + q.last.live)
@@ -224,8 +224,8 @@ func (r *Rates) divideRates(now time.Time, copies []*Copy) (flows []flow) {
 	for id, b := range r.brokers {
 		b.share = max(sent[id], received[id])
 		b.isBottleneck = b.share >= 0.9*b.rate
-		// A broker that waits for a slow peer can get a further copy (see SingleCopyRate). That copy raises the
-		// broker's share even before it starts. Updating waitsForPeer then would take the copy's turn away again.
+		// While waitsForPeer is true, the broker may start another copy (see SingleCopyRate). That copy raises the
+		// share even before it starts, which could clear waitsForPeer and block the copy. So keep the flag until then.
 		if !isStarting[id] {
 			isUnderused := b.share > 0 && b.share < b.rate/2
 			b.waitsForPeer = isUnderused && b.isCalm()
@@ -273,8 +273,8 @@ func (r *Rates) NoteCopied(at time.Time, bytes map[temporary.Key]int64) {
 	}
 }
 
-// throughput returns the bytes per second that a broker has copied in a span that ends with the last
-// measurement, in the direction in which it was fastest. It returns false if that is unknown.
+// throughput returns the bytes per second that a broker has received, sent or moved between log dirs, whichever is
+// highest. It covers a span that ends with the last measurement. It returns false if that rate is unknown.
 func (r *Rates) throughput(id state.BrokerID, span time.Duration) (fastest float64, known bool) {
 	names := []string{state.FollowerRate, state.LeaderRate}
 	if b := r.brokers[id]; b.movesLogDir && b.share == 0 { // it copies nothing to or from other brokers
@@ -327,7 +327,7 @@ func (r *Rates) noteCopying(now time.Time, id state.BrokerID) {
 			b.isRising = b.isRamping(now)
 		}
 	}
-	if wasIdle := b.used() == 0; wasIdle {
+	if wasIdle := b.usableRate() == 0; wasIdle {
 		b.copyingSince = now
 	}
 }

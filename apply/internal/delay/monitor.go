@@ -143,8 +143,9 @@ func (m *Monitor) Measure(
 ) (map[state.BrokerID]Reading, error) {
 	began := m.clock.Now()
 	readings, err := m.probe(ctx, cluster, brokers)
-	const atLimit = 1
+	const atLimit = 1 // the Ratio of a delay that equals its limit
 	isNewlyHigh := func(id state.BrokerID) bool { return readings[id].Ratio() > atLimit && m.last[id].Ratio() <= atLimit }
+	// Probe again while a delay that has just exceeded its limit could still be a short burst.
 	unconfirmed := lists.Filter(brokers, isNewlyHigh)
 	for len(unconfirmed) > 0 && err == nil && m.clock.Now().Sub(began) < confirmFor {
 		var again map[state.BrokerID]Reading
@@ -212,8 +213,8 @@ func (m *Monitor) probe(
 	return readings, nil
 }
 
-// addLateAnswers raises the delay of each leader that took longer to answer than its shortest round trip.
-// Its producers wait just as long for their answers, although its offsets do not show that.
+// addLateAnswers counts a leader's slow answer as a delay, because its producers get slow answers too. If a leader
+// has answered in 5 ms before and now takes 80 ms, its delay is at least 75 ms. Without producers, nothing is counted.
 func (m *Monitor) addLateAnswers(delays, roundTrips map[state.BrokerID]time.Duration) {
 	for id, roundTrip := range roundTrips {
 		if shortest, known := m.shortestRoundTrips[id]; !known || roundTrip < shortest {

@@ -152,9 +152,10 @@ func (p probe) readWatermarks(ctx context.Context, l *leaderProbe) {
 	p.compare(ctx, l, p.clock.Now().Sub(l.endsReadAt))
 }
 
-// compare reads a leader's high watermarks. If a partition has reached its noted log end, the argument waited
-// becomes its delay. readEnds calls it with 0, so that idle partitions show no delay at all: the sampler takes
-// any delay as proof of writes.
+// compare reads a leader's high watermarks, and removes from l.waiting the partitions that need no further reading.
+// If a high watermark has reached the noted log end, the argument waited becomes that partition's delay.
+//
+// readEnds passes 0 for waited, so that idle partitions show no delay. The sampler takes any delay as proof of writes.
 func (p probe) compare(ctx context.Context, l *leaderProbe, waited time.Duration) {
 	var marks map[state.TopicPartition]int64
 	marks, l.err = p.cluster.HighWatermarks(ctx, l.leader, slices.Collect(maps.Keys(l.waiting)))

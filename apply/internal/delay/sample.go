@@ -12,8 +12,8 @@ const (
 	// sampleSize is how many partitions with known producers are measured per broker. A rotating sample of
 	// the same size is measured too, to find more partitions with producers.
 	sampleSize = 24
-	// turnEvery is how long the rotating sample stays the same. It must span two readings, because
-	// a write shows as a difference between them.
+	// turnEvery is how long the rotating sample stays the same. That must be long enough for two probes, because
+	// the sampler finds writes by comparing a partition's log ends.
 	turnEvery = 2 * time.Second
 	// idleAfter is the time without a write after which a partition counts as idle.
 	idleAfter = time.Minute
@@ -121,8 +121,8 @@ func (s *sampler) note(now time.Time, m measurement) {
 // attribution decides which brokers cause the delays of partitions. A write waits for all replicas in sync,
 // so one slow broker shows in the partitions of many.
 //
-// The map has each broker's excess: the sum of the amounts by which its partitions' delays exceed a harmless delay. A
-// single probe sees too few writes, so four fifths of the excess carry over to the next probe.
+// The map has each broker's excess. If 20 ms are harmless, partitions with delays of 10, 50 and 70 ms add
+// 0 + 30 + 50 ms. A single probe sees too few writes, so four fifths of the excess carry over to the next probe.
 type attribution map[state.BrokerID]time.Duration
 
 // byBroker adds the delays of one probe, and returns the longest delay among the partitions of each broker.

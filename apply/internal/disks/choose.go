@@ -25,8 +25,9 @@ type Copy struct {
 // keptSpace is a running total of the bytes that the waiting copies into a log dir need. For example, copies that need
 // 10 GB in turn 1 and 5 GB in turn 2 give the totals 10 GB and 15 GB.
 type keptSpace struct {
-	turn             int
-	all, emergencies int64
+	turn        int   // the turn of the last copy in the total
+	all         int64 // the bytes for all copies up to that one
+	emergencies int64 // the part of those bytes that is for copies with IsEmergency
 }
 
 // These turns come after those of all planned copies: first the moves between log dirs, and last a copy that tries
@@ -81,8 +82,8 @@ func (d *Disks) plannedDir(r Replica) *LogDir {
 }
 
 // Choose returns the log dir for a new copy, and whether the copy can start there now. It prefers the planned log dir.
-// If that is too full, it takes another with space that no waiting copy needs. If ballast cannot choose, Kafka may pick
-// any log dir, so Choose returns the one with the least space. It returns nil if no log dir accepts replicas.
+// If that is too full, it takes another with space that no waiting copy needs. It returns nil if no log dir accepts
+// replicas.
 func (d *Disks) Choose(c Copy) (dir *LogDir, hasSpace bool) {
 	open := lists.Filter(d.Dirs[c.Broker], (*LogDir).Open)
 	if len(open) == 0 {
@@ -91,9 +92,10 @@ func (d *Disks) Choose(c Copy) (dir *LogDir, hasSpace bool) {
 	dir = d.plannedDir(c.Replica)
 	switch {
 	case !d.CanChoose(c.Broker):
+		// Kafka may pick any log dir, so the copy must fit into the one with the least space.
 		dir = slices.MinFunc(open, d.compareUnclaimed)
 	case dir == nil || !dir.Open():
-		// The copy has no log dir of its own to wait for, so it keeps its turn.
+		// The plan has no usable log dir for the copy. It takes the one with the most space, and keeps its turn there.
 		dir = slices.MaxFunc(open, d.compareUnclaimed)
 	case !d.hasSpace(dir, c, c.Turn):
 		// In another log dir than planned, the copy comes last: it must not take the space of the copies planned there.

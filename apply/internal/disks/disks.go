@@ -28,8 +28,10 @@ type Disks struct {
 	session *session.Session
 	job     *step.Job
 
-	Dirs   map[state.BrokerID][]*LogDir
-	Logs   map[Replica]ReplicaLog
+	Dirs map[state.BrokerID][]*LogDir
+	// Logs has the log dir and the size of each replica, as its broker last reported them.
+	Logs map[Replica]ReplicaLog
+	// Claims has the space that each copy in progress needs. Each claim is also in the Claims of its LogDir.
 	Claims map[Replica]*Claim
 	// WriteRates has the last measured bytes per second of the producers of each copied partition.
 	WriteRates map[state.TopicPartition]int64
@@ -242,7 +244,7 @@ func (d *Disks) withHeadroom(bytes int64) int64 {
 func (d *Disks) Unclaimed(dir *LogDir) int64 {
 	free := dir.Usable.Bytes - dir.refill
 	for _, c := range dir.Claims {
-		// The headroom of the remaining bytes shrinks to 0 as a copy ends, but the copy still needs its reserve.
+		// A copy needs its remaining bytes plus headroom. That shrinks to 0 near the end, so minFreeBytes is the floor.
 		free -= max(d.withHeadroom(c.Left), d.minFreeBytes(c))
 	}
 	return free
@@ -310,7 +312,7 @@ func (d *Disks) CanChoose(id state.BrokerID) bool {
 func (d *Disks) AssignLogDirs(choices []state.AlterLogDir) (map[state.TopicPartition]bool, error) {
 	errs, err := AlterLogDirs(d.session, journal.OpChooseLogDir, choices)
 	failed := map[state.TopicPartition]bool{}
-	counted := map[state.BrokerID]bool{} // A request counts as at most one failure per broker.
+	counted := map[state.BrokerID]bool{} // the brokers whose d.failures this call has raised, which it does only once
 	for i, answer := range errs {
 		id := choices[i].Broker
 		// Kafka answers with an error if the replica does not exist yet, but remembers the choice.

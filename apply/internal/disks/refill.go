@@ -36,12 +36,12 @@ func (d *Disks) countRefill(id state.BrokerID, lagging []state.TopicPartition) {
 	open := lists.Filter(d.Dirs[id], (*LogDir).Open)
 	for _, tp := range lagging {
 		log := d.Logs[Replica{tp, id}]
-		isCreated := log.Dir != nil
-		if !isCreated && len(open) > 0 {
-			log.Dir = slices.MaxFunc(open, d.compareUnclaimed)
+		dir := log.Dir
+		if isCreated := dir != nil; !isCreated && len(open) > 0 {
+			dir = slices.MaxFunc(open, d.compareUnclaimed)
 		}
-		if p := d.job.Initial.Partition(tp); p != nil && log.Dir != nil {
-			log.Dir.refill += max(0, p.Size.Bytes-log.Bytes)
+		if p := d.job.Initial.Partition(tp); p != nil && dir != nil {
+			dir.refill += max(0, p.Size.Bytes-log.Bytes)
 		}
 	}
 }

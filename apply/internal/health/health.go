@@ -139,6 +139,7 @@ func (h *Health) Update(v *session.View) {
 		h.noteCatchingUp(tp, p)
 	}
 	if len(outages) > 0 {
+		// The first outage becomes the gate's blocker, and lists the others. Each view with an outage restarts gate_settle.
 		h.Unhealthy = outages[0]
 		h.Unhealthy.More = outages[1:]
 		h.Unhealthy.Until = v.At.Add(h.limits.GateSettle.Duration())

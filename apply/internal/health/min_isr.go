@@ -133,10 +133,11 @@ func (h *Health) wholeCluster() *session.View {
 func (h *Health) eligibleLeadersGate(tp state.TopicPartition) *event.Blocker {
 	whole := h.wholeCluster()
 	p := whole.Partition(tp)
-	_, unread := whole.FindUnread(state.PartELR, tp.Topic)
-	showsOutage := p != nil && p.Leader == state.NoLeader // The snapshot can be older than the loss of the leader.
+	_, isELRUnread := whole.FindUnread(state.PartELR, tp.Topic)
+	// A snapshot from before the loss of the leader does not have the current eligible leader replicas.
+	showsOutage := p != nil && p.Leader == state.NoLeader
 	switch {
-	case !showsOutage, unread:
+	case !showsOutage, isELRUnread:
 		return event.PartitionBlocker(minISRChangeGate, tp, event.NoBroker, "Start its brokers.",
 			"it has no leader, and its eligible leader replicas are unknown")
 	case len(p.ELR) > 0:

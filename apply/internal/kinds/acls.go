@@ -78,7 +78,8 @@ func (k *ChangeACLs) Precondition() (err error) {
 	if code, summary, advice := plans.WhyACLsCannotChange(live.Access); code != "" {
 		return &session.Refusal{Code: code, Summary: summary, Next: advice}
 	}
-	// Only the planner can apply the stricter rule for teams, because a plan does not say which folder made a change.
+	// Lockouts is stricter with changes from a team's files. Only the planner knows which changes those are, so here
+	// none counts as a team's.
 	neverByTeam := func(config.Grantee) bool { return false }
 	for _, d := range plans.Lockouts(k.job.Plan, &live, neverByTeam) {
 		if d.Severity == diag.SeverityError {

@@ -110,8 +110,8 @@ func describeChange(c plans.StepConfig) string {
 	return fmt.Sprintf("%s = %q", c.Name, *c.After)
 }
 
-// adviceIfIgnored ends a sentence about why a config change has no effect. Some hosted clusters accept a change, and
-// ignore it.
+// adviceIfIgnored ends a sentence about why a config change has no effect, such as "The brokers may be behind, ...".
+// It adds a second possible cause: some hosted clusters accept a change, and ignore it.
 func adviceIfIgnored(c plans.StepConfig) string {
 	if c.After == nil {
 		return "or the cluster enforces it. If the cluster does, add it to ignore_config"
@@ -125,8 +125,20 @@ func (k *SetConfig) wasRead(t *step.Task) bool {
 	return asked
 }
 
-// Check compares each config with its values before and after the step. If ballast has lowered a min ISR
-// temporarily, both the lowered and the earlier value count as the live one.
+// hasOverride reports whether a topic's override of a config is the given value. nil stands for no override.
+// If ballast has temporarily lowered a min ISR from 3 to 2, it returns true for both 2 and 3.
+func (k *SetConfig) hasOverride(topic, name string, value *string) bool {
+	isValue := func(override *string) bool { return sameOverride(plans.ConfigKey(topic, name), override, value) }
+	key := temporary.TopicKey(topic, name)
+	live := k.shown[key].Own
+	if isValue(live) {
+		return true
+	}
+	beforeLowering := k.settings.Prior(key, live)
+	return isValue(beforeLowering)
+}
+
+// Check compares each config with its values before and after the step.
 func (k *SetConfig) Check(t *step.Task) step.Observation {
 	if k.session.View.Topic(t.Topic) == nil {
 		return step.TopicMissing
@@ -136,12 +148,8 @@ func (k *SetConfig) Check(t *step.Task) step.Observation {
 	}
 	result := step.Completed
 	for _, c := range t.Step.Config {
-		key := plans.ConfigKey(t.Topic, c.Name)
-		setting := temporary.TopicKey(t.Topic, c.Name)
-		shown := k.shown[setting]
-		has := func(value *string) bool {
-			return sameOverride(key, shown.Own, value) || sameOverride(key, k.settings.Prior(setting, shown.Own), value)
-		}
+		shown := k.shown[temporary.TopicKey(t.Topic, c.Name)]
+		has := func(value *string) bool { return k.hasOverride(t.Topic, c.Name, value) }
 		switch {
 		case !shown.Known, shown.Deleted:
 			return configsUnknown(t, shown)
@@ -153,6 +161,7 @@ func (k *SetConfig) Check(t *step.Task) step.Observation {
 		case has(c.Before):
 			result = step.NotStarted
 		default:
+			key := plans.ConfigKey(t.Topic, c.Name)
 			return step.Conflict("%s", key.DescribeConflict(plans.SetOrAbsent(shown.Own), c))
 		}
 	}
@@ -177,17 +186,18 @@ func (k *SetConfig) Gate(t *step.Task) *event.Blocker {
 
 // minISRAfter returns the min.insync.replicas that a topic will have after a change, or 0 if that is
 // unknown. If the change removes the override, that is the inherited value.
-func (k *SetConfig) minISRAfter(topic string, change *plans.StepConfig) int {
-	if change.After != nil {
-		return topicconfig.IntValue(*change.After)
+func (k *SetConfig) minISRAfter(topic string, override *plans.StepConfig) int {
+	if override.After != nil {
+		return topicconfig.IntValue(*override.After)
 	}
 	inherited := k.health.InheritedMinISR(topic)
-	planned := k.job.Changes[topic].Changed(change.Name).After
+	// A step has only the override, but the plan's change of the topic has the value that will be in effect.
+	inheritedInPlan := k.job.Changes[topic].Changed(override.Name).After
 	isInheritedUnknown := inherited == 0
-	if isInheritedUnknown && planned != nil {
+	if isInheritedUnknown && inheritedInPlan != nil {
 		// Without the right to read broker configs, use the value that the planner has inferred from other
 		// topics.
-		return topicconfig.IntValue(*planned)
+		return topicconfig.IntValue(*inheritedInPlan)
 	}
 	return inherited
 }
@@ -219,7 +229,7 @@ func (k *SetConfig) Temporary(wanted temporary.Wanted) {
 }
 
 // Ended makes the journal forget each temporarily lowered min ISR that a task has overwritten with the
-// declared value. There is nothing left to restore.
+// declared value. There is nothing left to restore. It also tells the health gates the new value.
 func (k *SetConfig) Ended(tasks []*step.Task) error {
 	var replaced []temporary.Key
 	for _, t := range tasks {

@@ -92,7 +92,7 @@ func namesPaths(value *string) bool {
 // it returns the current list and false.
 func (k *Cordon) listBeforeDrain(t *step.Task, current string) (list *string, known bool) {
 	recorded := k.session.Recorded.Cordons[*t.Step.Broker]
-	if strings.HasPrefix(current, recorded+",") {
+	if wasExtended := strings.HasPrefix(current, recorded+","); wasExtended { // "/a" has become "/a,/b".
 		return &recorded, true
 	}
 	if len(k.uncordoned(t, current)) > 0 {
@@ -146,9 +146,9 @@ func (k *Cordon) Check(t *step.Task) step.Observation {
 			"The drain does not need it, but new topics can get replicas there. Plan again before you stop the broker",
 			*t.Step.Broker)
 		return step.Completed
-	case !isAsPlanned:
+	case !isAsPlanned: // The broker that has answered does not show the new value yet.
 		return step.Observation{Stage: step.StageNotStarted, Answers: &step.Answers{Behind: shown.Brokers}}
-	case k.inheritsFullCordon(t, shown):
+	case k.inheritsFullCordon(t, shown): // The override is gone as planned, but the broker is still cordoned.
 		return step.Conflict("its server.properties has %s. Remove it there", state.CordonConfig)
 	}
 	return step.Completed

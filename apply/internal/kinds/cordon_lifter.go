@@ -146,6 +146,7 @@ func (c *cordonLifter) restoreAll() error {
 	return fmt.Errorf("the cordon of %s stays lifted until the next apply: %w", phrase.Brokers(c.lifted()), c.failure)
 }
 
+// lifted returns the brokers whose cordon the journal lists as lifted, by this run or by an earlier one.
 func (c *cordonLifter) lifted() []state.BrokerID {
 	return slices.Sorted(maps.Keys(c.session.Recorded.Lifted))
 }

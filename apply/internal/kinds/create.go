@@ -136,7 +136,8 @@ func (k *CreateTopic) Request(ctx context.Context, tasks []*step.Task) ([]error,
 // have caused the difference, as a hosted cluster does when it overrides the request.
 func differsFrom(v *session.View, t *state.Topic, s *plans.Step) (why string, remedy *diag.Remedy) {
 	planned := s.Growth().After
-	if len(t.Partitions) != planned || len(s.Moves) > planned {
+	hasTooManyMoves := len(s.Moves) > planned // Such a step is malformed, and would make the slicing below panic.
+	if len(t.Partitions) != planned || hasTooManyMoves {
 		return fmt.Sprintf("it has %s, not %d", phrase.Count(len(t.Partitions), "partition"), planned), nil
 	}
 	factor := v.HostedFactor(t)

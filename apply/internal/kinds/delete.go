@@ -44,7 +44,7 @@ func (*DeleteTopic) Rights(s *plans.Step) []state.Right {
 
 func (k *DeleteTopic) Check(t *step.Task) step.Observation {
 	topic := k.session.View.Topic(t.Topic)
-	// A client can auto-create the topic again right after its deletion.
+	// A client can auto-create the topic again right after its deletion. The old topic is gone, so the task is done.
 	wasRequested := t.Ours
 	if topic == nil || (wasRequested && k.job.IsRecreated(topic)) {
 		return step.Completed
@@ -61,7 +61,8 @@ func (*DeleteTopic) Destroys(*plans.Step) bool { return true }
 // Unconsented returns why the plan's consent does not cover deleting the live topic, or "" if it does.
 func (k *DeleteTopic) Unconsented(s *plans.Step, live *state.Snapshot) string {
 	if k.job.Plan.Hosted() {
-		live = live.Hosted() // If a hosted cluster denies reading its log dirs, it counts as offering no sizes.
+		// Hosted clusters often let nobody read their log dirs. Treat that like a cluster without DescribeLogDirs.
+		live = live.Hosted()
 	}
 	if why := k.whyNotDeletable(s, live); why != "" {
 		return "not deleted, because " + why

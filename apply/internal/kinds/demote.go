@@ -77,10 +77,11 @@ func (k *Demote) Check(t *step.Task) step.Observation {
 	a := k.job.Assignment(t.Partition())
 	changesBrokers := !state.SameSet(a.Before, a.After)
 	hasMoveBegun := p.IsOn(a.After) || (changesBrokers && p.IsMovingTo(a.After))
-	hasPlannedReplicas := hasMoveBegun || a.IsStopover(p.Target()) // The reordered list is one such stopover.
+	// For [1 2 3] -> [2 3 4], the reordered list [2 3 1] is a stopover: apply itself submits it on the way.
+	followsPlan := hasMoveBegun || a.IsStopover(p.Target())
 	hasPlannedLeader := p.Leader == t.Move.After[0]
 	hasLeaderChanged := p.Leader != a.LeaderBefore && p.Leader != state.NoLeader
-	if hasPlannedReplicas && (hasPlannedLeader || hasLeaderChanged) {
+	if followsPlan && (hasPlannedLeader || hasLeaderChanged) {
 		return step.Completed
 	}
 	return step.NotStarted
@@ -93,7 +94,7 @@ func (k *Demote) Check(t *step.Task) step.Observation {
 func (k *Demote) Gate(t *step.Task) *event.Blocker {
 	tp, leader := t.Partition(), t.Move.After[0]
 	p := k.session.View.Partition(tp)
-	// The metadata may not show yet that the partition's move has started.
+	// A reorder would replace the partition's move. Ask the journal, since the metadata may not show that move yet.
 	_, wasMoveSent := k.session.Recorded.Outcomes[journal.MoveRequest(plans.Reassign, tp.Topic, tp.Partition)]
 	switch {
 	case p.InFlight() && !k.session.OwnsMove(tp):
@@ -117,8 +118,10 @@ func (k *Demote) isHandover(t *step.Task) bool { return k.job.Assignment(t.Parti
 // often the very broker to demote.
 func (k *Demote) IsUrgent(t *step.Task) bool { return !k.isHandover(t) }
 
-// handoverGate waits for a healthy cluster, since a handover is not urgent. Once a handover is postponed, its gate
-// stays closed, because the partition's move and the cordon go ahead without it. The move then completes the task.
+// handoverGate waits for a healthy cluster, since a handover is not urgent.
+//
+// Once the run has postponed a handover, the partition's move and the cordon go ahead without it. It is then too late
+// to reorder, so the gate stays closed. Check completes the task when the move has changed the leader.
 func (k *Demote) handoverGate(t *step.Task) *event.Blocker {
 	if len(t.PostponedBy) > 0 {
 		return t.Blocker

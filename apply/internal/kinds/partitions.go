@@ -80,17 +80,19 @@ func (k *AddPartitions) Gate(t *step.Task) *event.Blocker {
 		}
 		tp := state.TopicPartition{Topic: t.Topic, Partition: p.ID}
 		_, isOurs := k.session.Recorded.Moves[tp]
-		hasJustEnded := k.session.View.Ending[tp] // The metadata still shows such a move.
+		hasJustEnded := k.session.View.Ending[tp] // The move is over, but the metadata still shows it.
 		if !isOurs || hasJustEnded {
 			return k.health.RunningMove(tp)
 		}
+		// ballast's own move is still running, so the blocker can offer to cancel it.
 		return event.PartitionBlocker("topic_still", tp, event.NoBroker, "",
 			"it is moving to %v, and new partitions have to wait for that", p.Target()).With(health.CancelOwnMoves).UntilMoved()
 	}
 	factor := len(topic.Partitions[0].Replicas)
 	if planned := len(t.Step.Moves[0].After); factor != planned {
 		first := state.TopicPartition{Topic: t.Topic}
-		// Until state.LagTimeout, the brokers may only be late to show a move of partition 0.
+		// Partition 0 may have been moved already, and the brokers may not show that yet. So the difference counts
+		// as lasting only after state.LagTimeout.
 		isLasting := t.Blocker != nil && k.session.View.At.Sub(t.BlockedSince) >= state.LagTimeout
 		return event.PartitionBlocker("topic_still", first, event.NoBroker, "Check why it was not moved.",
 			"it has %s, and Kafka gives new partitions the same number, not %d",

@@ -27,7 +27,7 @@ type SetValues struct {
 	job     *step.Job
 	health  *health.Health
 
-	// shown has the answers that brokers gave in this round.
+	// shown has, for each kind of values, the answers that brokers gave in this round.
 	shown map[*state.ValueKind][]brokerValues
 }
 
@@ -179,7 +179,7 @@ func (k *SetValues) Check(t *step.Task) step.Observation {
 	if len(answers) == 0 {
 		return step.Unreadable("no broker returns its %s", c.Kind().Noun)
 	}
-	var shown step.Answers
+	var tally step.Answers
 	for _, b := range answers {
 		values := b.entities[c.Name]
 		isShown := len(c.Pending(values)) == 0
@@ -188,9 +188,9 @@ func (k *SetValues) Check(t *step.Task) step.Observation {
 				return step.Conflict("%s", conflict)
 			}
 		}
-		shown.Add(b.broker, isShown)
+		tally.Add(b.broker, isShown)
 	}
-	return shown.Observation(t)
+	return tally.Observation(t)
 }
 
 // Gate blocks a change of the default min.insync.replicas that would stop producers. Other values have no

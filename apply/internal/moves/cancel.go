@@ -122,9 +122,10 @@ func (c *cancellation) update() map[cancelStage][]plans.Move {
 			why := fmt.Sprintf("its old brokers %v are all down, so it would lose its leader", m.Before)
 			c.refused = append(c.refused, refusedCancel(m, why+". Start one of them, or let the move finish"))
 		case tooLate:
-			// Stale metadata of a cancelled move can look as if the move had finished. Keep waiting until
-			// the cancel has had time to become visible.
-			if c.session.View.Partition(m.Key()) != nil && now.Before(c.showsBy[m.Key()]) {
+			// Stale metadata of a cancelled move can look as if the move had finished. So give up on the move only
+			// if its topic is gone, or if the cancel has had time to become visible.
+			exists := c.session.View.Partition(m.Key()) != nil
+			if exists && now.Before(c.showsBy[m.Key()]) {
 				pending = append(pending, m)
 			}
 		case waitForEnd:
@@ -148,7 +149,7 @@ func (c *cancellation) stageOf(m plans.Move) cancelStage {
 	looksOver := shown == undone || c.session.View.Ending[m.Key()]
 	switch {
 	case looksOver && c.needsReorder[m.Key()]:
-		return sendReorder
+		return sendReorder // The accepted cancel has changed the order, even if the view does not show that yet.
 	case shown == sendReorder && c.session.MayUndoMove(m.Key(), m.Before):
 		return waitForEnd // The move only looks cancelled. If it has finished, a reorder would copy data back.
 	}
@@ -183,24 +184,29 @@ func (c *cancellation) send(stage cancelStage, moves []plans.Move) error {
 		case session.OutcomeOf(answer) != session.Rejected: // Kafka has carried out the request, or may have.
 			c.showsBy[m.Key()] = c.session.Clock.Now().Add(settings.ResendAfter(answer))
 			if answer == nil {
-				if stage == sendCancel && changesOrder(c.session.View.Partition(m.Key()), m) {
-					c.needsReorder[m.Key()] = true
-				} else {
-					delete(c.needsReorder, m.Key())
-				}
+				c.noteAccepted(stage, m)
 			}
 		case errors.Is(answer, kerr.NoReassignmentInProgress), errors.Is(answer, kerr.UnknownTopicOrPartition):
 			// The move is over. The next round shows how it ended.
 		case stage == sendReorder && state.IsCordonRefusal(answer):
 			c.cancelled = append(c.cancelled, m)
 			c.reorderRefused = append(c.reorderRefused, m.Key())
-			c.forget(m)
+			c.removeFromPending(m)
 		default:
 			c.refused = append(c.refused, refusedCancel(m, answer.Error()))
-			c.forget(m)
+			c.removeFromPending(m)
 		}
 	}
 	return nil
+}
+
+// noteAccepted updates needsReorder after Kafka has accepted a request for a move.
+func (c *cancellation) noteAccepted(stage cancelStage, m plans.Move) {
+	if stage == sendCancel && changesOrder(c.session.View.Partition(m.Key()), m) {
+		c.needsReorder[m.Key()] = true
+		return
+	}
+	delete(c.needsReorder, m.Key()) // The request was the reorder itself, or a cancel that needs none.
 }
 
 // changesOrder reports whether Kafka's cancel of a running move restores its old replicas in another order.
@@ -210,7 +216,7 @@ func changesOrder(p *state.Partition, m plans.Move) bool {
 	return state.SameSet(restored, m.Before) && !slices.Equal(restored, m.Before)
 }
 
-func (c *cancellation) forget(m plans.Move) {
+func (c *cancellation) removeFromPending(m plans.Move) {
 	c.pending = slices.DeleteFunc(c.pending, func(other plans.Move) bool { return other.Key() == m.Key() })
 }
 

@@ -41,6 +41,7 @@ func LogDirMovesToCancel(s *session.Session, all bool) ([]plans.LogDirMove, erro
 func CancelLogDirMoves(
 	s *session.Session, moves []plans.LogDirMove,
 ) (cancelled []plans.LogDirMove, refused []step.Left, err error) {
+	// over has the moves that have ended, but not because of this cancel.
 	var over []plans.LogDirMove
 	lastErrs := map[state.AlterLogDir]error{} // It has an entry, possibly nil, for each move whose cancel was sent.
 	began := s.Clock.Now()

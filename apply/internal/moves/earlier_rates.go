@@ -27,6 +27,7 @@ func (t *throttles) keepsRate(m *move) bool {
 		return true
 	}
 	if later := m.later; later != nil { // This run's plan moves the same partition again.
+		// The move keeps its rate only if it is about to be cancelled. Otherwise it follows this run's throttle.
 		isAboutToBeCancelled := later.replacement == plans.CancelFirst && later.Active() && later.Blocker == nil
 		return isAboutToBeCancelled
 	}
@@ -42,8 +43,9 @@ func earlierRates(s *session.Session, job *step.Job) map[temporary.Key]int64 {
 			continue
 		}
 		value := record.Latest()
+		// A run does not record every adjustment of a rate. So prefer the broker's value, if ballast has written it.
 		if b := job.Initial.Broker(id); b != nil && record.IsOurs(key.OwnValue(b.Config)) {
-			value = key.OwnValue(b.Config) // The journal lacks later adjustments of the rate.
+			value = key.OwnValue(b.Config)
 		}
 		if value != nil {
 			rates[key] = int64(topicconfig.IntValue(*value))
@@ -104,8 +106,12 @@ func (t *throttles) earlierRate(key temporary.Key) (rate int64, known bool) {
 	return initialOverride(t.job, key)
 }
 
-// keepEarlierRates resets each wanted rate that only the copies of earlier runs still use. The rate gets its earlier
-// value, or a lower one if this run had to cut the rate because of the write delay.
+// keepEarlierRates corrects the wanted rates that the copies of earlier runs use:
+//
+//   - If only those copies use a rate, it returns to its earlier value.
+//   - If this run's copies use it too, it stays as wanted. Once the run is stopping, it gets the lower of both values.
+//
+// If this run has cut a rate because of the write delay, the corrected rate does not exceed the result of that cut.
 func (t *throttles) keepEarlierRates(wanted temporary.Wanted, uses rateUses) {
 	for key, use := range uses {
 		if !use.kept {
@@ -116,16 +122,17 @@ func (t *throttles) keepEarlierRates(wanted temporary.Wanted, uses rateUses) {
 			continue
 		}
 		if use.own {
-			t.afterCut[key] = t.rates.AfterCut(key) // A cut still applies after this run's copies have ended.
+			// Remember a cut now, so that it still limits the rate after this run's copies have ended.
+			t.afterCut[key] = t.rates.AfterCut(key)
 		}
 		switch {
 		case !use.own: // Only the earlier copies use the rate.
 		case !t.session.Stopping:
 			continue // The earlier copies share this run's rate.
 		case isLeftByPause(t.session, t.job, key):
-			continue // The rate of a pause must not come back.
+			continue // The earlier value was set by a pause, so this run's rate stays.
 		default:
-			// Both runs' copies continue unwatched, so the lower of the two rates stays in place.
+			// The run is stopping, and nobody will adjust the rate for the copies of either run. So leave the lower one.
 			rate = min(rate, int64(topicconfig.IntValue(wanted[key].Value)))
 		}
 		if rateAfterCut := t.afterCut[key]; rateAfterCut > 0 {

@@ -221,6 +221,7 @@ func (k *MoveLogDir) measure(m *dirMove) {
 		return
 	}
 	isFirstReading := m.windowStart.at.IsZero()
+	// The replica grows while it is copied. So the move advances only if less is left to copy than ever before.
 	if left := m.size - log.FutureBytes; left < m.leastLeft || isFirstReading {
 		m.leastLeft = left
 		k.brokers[m.replica.Broker].advanced = k.measured
@@ -246,7 +247,7 @@ func (k *MoveLogDir) Check(t *step.Task) step.Observation {
 	case !slices.Contains(p.Replicas, id):
 		return step.Conflict("it is no longer on this broker")
 	case t.Blocked():
-		return step.NotStarted // Read skips a task that waits for another. Gate later waits for a reading.
+		return step.NotStarted // The task waits for another one, so Read has not asked for its log dirs.
 	case isOfEarlierRun && !k.session.View.Alive[id]:
 		down := event.ClusterBlocker(stallGate, id, "Start it. Its move then continues.", "broker %d is down", id)
 		return step.InProgress(down.LastingIf(k.health.WasDead[id]))
@@ -276,6 +277,7 @@ func (k *MoveLogDir) Check(t *step.Task) step.Observation {
 func (k *MoveLogDir) stall(m *dirMove) *event.Blocker {
 	idle := k.measured.Sub(k.brokers[m.replica.Broker].advanced)
 	minTimeout := k.session.Poll.Rounds(4) // Progress shows only once per round, and a large cluster has long rounds.
+	// A copy may get no closer to its end until the write rate is measured and added to the throttle. Allow for that.
 	timeout := max(k.job.Limits.StallTimeout.Duration(), minTimeout) + 2*trafficWindow
 	if k.job.Limits.StallTimeout == 0 || idle < timeout {
 		return nil
@@ -385,7 +387,8 @@ func (k *MoveLogDir) markIfTooLong(m *dirMove, queued time.Duration) {
 	m.NeverFits = m.Turn == step.TooLong && k.timeToCopy(m) > k.session.MaxDuration
 }
 
-// prepareThrottle makes Temporary ask for a broker's throttle. From now on, the rates of earlier runs no longer apply.
+// prepareThrottle makes Temporary ask for a broker's throttle. From now on, the throttles that earlier runs have left
+// no longer cap this run's rates.
 func (k *MoveLogDir) prepareThrottle(id state.BrokerID) {
 	if rates := k.rates(); rates != nil {
 		rates.StopInheriting()
@@ -530,7 +533,9 @@ func (k *MoveLogDir) wantRates(wanted temporary.Wanted) {
 		key := temporary.LogDirRateKey(id)
 		willStart := m.Status == step.Pending && m.WillRun(k.session.Stopping)
 		if willStart {
-			uses.addOwn(key) // Moves of earlier runs get this run's rate too, because this move waits for them.
+			// This move has to wait for the broker's running moves. So they get this run's rate, even if an earlier
+			// run has started them.
+			uses.addOwn(key)
 		}
 		isAboutToStart := willStart && k.brokers[id].needsThrottle
 		if isAboutToStart {

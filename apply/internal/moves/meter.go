@@ -187,8 +187,10 @@ func (m *meter) indices(brokers []state.BrokerID) (out []int32) {
 }
 
 // measure reads the log dirs if a reading is due, and reports whether it did. If the argument often is
-// true, a reading is due every second on a small cluster. Partition sizes change slowly, so on a large
-// cluster the leaders are asked less often than the receivers.
+// true, a reading is due every second on a small cluster.
+//
+// The receivers report how far the copies have come, and the leaders report the sizes of the partitions. Those sizes
+// change slowly, so on a large cluster only some readings ask the leaders.
 func (m *meter) measure(often bool) bool {
 	now := m.session.Clock.Now()
 	minInterval := time.Second
@@ -247,7 +249,8 @@ func (m *meter) addLeaderQueries(ask sizeQueries, moves []*move) {
 	}
 }
 
-// pendingPerReading limits a reading to this many moves that start next, plus as many later moves.
+// pendingPerReading is how many of the next pending moves each reading measures. It is also the size of the rotating
+// sample of the other pending moves.
 const pendingPerReading = 300
 
 // pendingToMeasure returns the pending moves whose sizes to read from the leaders: the next to start, all of unknown
@@ -470,11 +473,12 @@ func (m *meter) remainingOf(mv *move, p *state.Partition) schedule.Move {
 		c.Source = i
 	}
 	if p.Leader != state.NoLeader {
-		// A move that only reorders the replicas also counts as a leader change. Kafka can elect new
-		// preferred leaders by itself (auto.leader.rebalance.enable), and then does so for all partitions
-		// at once. Moves that copy data end at different times, which spreads their elections out.
-		isReordered := len(mv.receivers) == 0 && mv.Move.After[0] != p.Leader
-		c.NewLeader = isReordered || !slices.Contains(mv.Move.After, p.Leader)
+		// A move counts as a leader change if it drops the leader. It also counts if it copies nothing and puts another
+		// broker first. Such moves end at once, and Kafka could then elect all their preferred leaders together
+		// (auto.leader.rebalance.enable). Moves that copy data end at different times, which spreads their elections out.
+		prefersOtherLeaderAtOnce := len(mv.receivers) == 0 && mv.Move.After[0] != p.Leader
+		dropsLeader := !slices.Contains(mv.Move.After, p.Leader)
+		c.NewLeader = prefersOtherLeaderAtOnce || dropsLeader
 	}
 	c.Need = mv.planned
 	c.Live = len(m.session.View.Online(p, mv.sources))
@@ -539,15 +543,15 @@ func (m *meter) stall(mv *move, p *state.Partition) *event.Blocker {
 	// Rounds take longer on a large cluster, so the timeout and the backlog window each span at least a few rounds.
 	timeout := max(m.job.Limits.StallTimeout.Duration(), m.session.Poll.Rounds(4))
 	if mv.advanced.IsZero() {
-		mv.advanced = now.Add(slowStart)
+		mv.advanced = now.Add(slowStart) // The move is new, so its timeout begins only after slowStart.
 	}
 	mv.noteBacklog(now, max(backlogWindow, m.session.Poll.Rounds(16)))
 	standsStill := now.Sub(mv.advanced) >= timeout
 	catchUpTimeout := 2 * max(timeout, 4*trafficWindow)
 	neverCatchesUp := mv.fallsBehind() && now.Sub(mv.behindSince) >= catchUpTimeout
-	stalled := standsStill || neverCatchesUp
+	hasStalled := standsStill || neverCatchesUp
 	isCheckOff := m.job.Limits.StallTimeout == 0
-	if isCheckOff || !stalled {
+	if isCheckOff || !hasStalled {
 		return nil
 	}
 	return m.explainStall(mv, p, standsStill).LastingIf(true)

@@ -32,11 +32,11 @@ type pacer struct {
 	// triedBaseline is true once the pacer has tried to measure the baseline.
 	triedBaseline bool
 
-	// writeDelay is the report for the run's result. It is nil until producers were measured during a
+	// writeDelay sums up all measurements, for the run's result. It is nil until producers were measured during a
 	// copy.
 	writeDelay *throttle.Report
-	// delay is the latest write delay of the slowest broker in seconds, or nil if it is unknown.
-	delay *float64
+	// latestDelay is the last measured write delay of the slowest broker in seconds, or nil if it is unknown.
+	latestDelay *float64
 	// measured is when the last measurement succeeded, or was skipped because nothing was copying.
 	measured time.Time
 	// warnedOfFailures is true if the run has warned that the measurements are failing.
@@ -128,7 +128,7 @@ func (p *pacer) steer(rates *throttle.Rates) {
 	readings, err := p.monitor.Measure(p.session.ReadCtx, p.session.View.Snapshot, copying)
 	now := p.session.Clock.Now()
 	if err != nil {
-		p.delay = nil
+		p.latestDelay = nil
 		keepsFailing := now.Sub(p.measured) >= unmeasuredAfter
 		if keepsFailing && !p.warnedOfFailures && p.session.StopReason() == nil {
 			p.warnedOfFailures = true
@@ -165,7 +165,7 @@ func (p *pacer) warnOfLowestRate(rates *throttle.Rates, now time.Time) {
 // report adds readings to the write delay in the run's result. The argument lasted is the time since the
 // previous readings. Readings without any producers are left out.
 func (p *pacer) report(readings map[state.BrokerID]delay.Reading, lasted time.Duration) {
-	p.delay = nil
+	p.latestDelay = nil
 	if len(readings) == 0 || !p.monitor.SeesProducers() {
 		return
 	}
@@ -173,7 +173,7 @@ func (p *pacer) report(readings map[state.BrokerID]delay.Reading, lasted time.Du
 	for _, r := range readings {
 		slowest = max(slowest, r.Delay)
 	}
-	p.delay = new(slowest.Seconds())
+	p.latestDelay = new(slowest.Seconds())
 	if p.writeDelay == nil {
 		p.writeDelay = &throttle.Report{Before: p.monitor.Baseline().Seconds()}
 	}
@@ -195,7 +195,7 @@ func (p *pacer) brokersOf(moves []*move, dirMoves []*dirMove) (brokers []state.B
 
 // pace returns what currently limits the speed of the run. The caller fills in the field Rate.
 func (p *pacer) pace() throttle.Pace {
-	pace := throttle.Pace{WriteDelay: p.delay, AtLowestRate: p.atLowest}
+	pace := throttle.Pace{WriteDelay: p.latestDelay, AtLowestRate: p.atLowest}
 	var blocker *event.Blocker
 	anyReady := false
 	for _, m := range p.queue.front {

@@ -46,8 +46,8 @@ func GateWithPause(
 
 // SlowedByPause returns a blocker for a task in progress that the pause slows, and otherwise nil.
 func SlowedByPause(s *session.Session, job *step.Job, t *step.Task) *event.Blocker {
-	_, copies := t.Kind.(step.Copier)
-	if s.Pause == nil || !copies {
+	_, isCopier := t.Kind.(step.Copier)
+	if s.Pause == nil || !isCopier {
 		return nil
 	}
 	if t.DirMove != nil || isSlowed(s, job, t.Partition()) {
@@ -95,23 +95,25 @@ func minISRDuringMoves(job *step.Job, name string) int {
 	return job.Changes[name].MinISRDuringMoves(inEffectAtStart)
 }
 
-// balancesLeader reports whether the plan changes a partition's replica order or leader only for balance, and not for a
-// demotion, for pinned replicas or for a merged change. The end of a demotion counts as balancing. A pause holds
-// balancing back, because it could give leaders to a broker that somebody has demoted from another checkout.
+// balancesLeader reports whether the plan changes a partition's replica order or leader only for balance. A pause holds
+// such a change back. It could give leaders to a broker that somebody has demoted from another git checkout.
 func balancesLeader(job *step.Job, tp state.TopicPartition) bool {
 	a := job.Assignment(tp)
 	keepsBrokers := a.After != nil && state.SameSet(a.Before, a.After)
 	isCausedByBrokerBlock := slices.ContainsFunc(a.Causes, plans.Address.IsBroker)
 	switch {
 	case a.EndsDemotion():
-		return true
-	case !keepsBrokers, isCausedByBrokerBlock:
-		return false
+		return true // Giving leaders back to a broker is balancing.
+	case !keepsBrokers:
+		return false // The partition changes its brokers, and not only their order.
+	case isCausedByBrokerBlock:
+		return false // A broker's declaration asks for the change, as in a demotion.
 	case slices.Contains(a.Causes, plans.BalanceAddress):
 		return true
 	}
-	isMerged := job.Plan.Scope.ByKeys
-	return !isMerged && !slices.Contains(a.Reasons, plans.ReasonPin)
+	// Any other reorder is balancing, unless a merged commit or pinned replicas ask for it.
+	appliesOnlyMergedChanges := job.Plan.Scope.ByKeys
+	return !appliesOnlyMergedChanges && !slices.Contains(a.Reasons, plans.ReasonPin)
 }
 
 // isSlowed reports whether ballast is copying a partition, and the pause applies to that copy.

@@ -71,7 +71,7 @@ func (pr *progressReporter) report(s *session.Session, pace throttle.Pace) {
 	p.Left = -1 // The time left is unknown until there is a rate.
 	p.Elapsed = s.Elapsed().Seconds()
 	if p.InFlight == 0 && p.MovesDone == pr.reportedDone {
-		return
+		return // No move is running, and none has finished since the last event.
 	}
 	pr.reportedDone = p.MovesDone
 	pr.addSample(sample{now, p.BytesDone})
@@ -96,8 +96,8 @@ func (pr *progressReporter) updateAdopted() {
 	})
 }
 
-// addSample adds a sample of the copied bytes. It drops the samples that are older than rateWindow, or that lack the
-// bytes of an adopted move.
+// addSample adds a sample of the copied bytes, and drops those that are older than rateWindow. It also drops a sample
+// that lacks the bytes of an adopted move. Otherwise those bytes would seem to have arrived since that sample.
 func (pr *progressReporter) addSample(latest sample) {
 	if pr.lastSampleIncomplete {
 		pr.samples = nil

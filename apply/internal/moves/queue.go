@@ -16,7 +16,7 @@ import (
 // Most rounds look only at the front, so that their cost does not depend on the size of the plan.
 type queue struct {
 	front []*move
-	// back has the moves whose turn was step.FarBack. They have not started, and have no blocker.
+	// back has the moves that setAside has taken out of the front. They have not started, and have no blocker.
 	back     []*move
 	isInBack map[*move]bool
 }
@@ -64,15 +64,15 @@ func (q *queue) setAside(candidates, chosen []*move) {
 		keptPerReceiver = 20   // Each receiving broker keeps its first moves, so that it does not stay idle.
 	)
 	isChosen := lists.Set(chosen)
-	queued := map[state.BrokerID]int{}
+	countPerReceiver := map[state.BrokerID]int{}
 	for i, m := range candidates {
 		isInMiddle := i >= keptFirst && i < len(candidates)-keptLast
 		wasSent := m.Ours
 		isUntouched := m.Turn == step.Next && !wasSent && !isChosen[m]
 		isKeptForReceiver := false
 		for _, id := range m.receivers {
-			queued[id]++
-			if queued[id] <= keptPerReceiver {
+			countPerReceiver[id]++
+			if countPerReceiver[id] <= keptPerReceiver {
 				isKeptForReceiver = true
 			}
 		}

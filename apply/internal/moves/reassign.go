@@ -139,12 +139,13 @@ func (k *Reassign) Tasks(steps []*plans.Step) []*step.Task {
 		if endedAsPlanned && k.session.View.Partition(t.Partition()).IsOn(t.Move.After) {
 			t.SetStatus(step.Succeeded)
 		}
-		stages := k.beginFirstStage(t)
+		stages := k.beginFirstStage(t) // This can replace t.Move, so it must come before addMove.
 		m := k.addMove(t)
 		m.stages = stages
 		planned[t.Partition()] = m
 	}
 	for _, recorded := range k.session.Recorded.SortedMoves() {
+		// If a retarget got no answer, the journal has two possible targets. RecordedMove picks one by the live partition.
 		recorded = k.session.RecordedMove(recorded.Key())
 		later := planned[recorded.Key()]
 		if later != nil && isSameMove(later.Move, &recorded) {
@@ -194,7 +195,7 @@ func (k *Reassign) includeDirMoves(moves []*dirMove) {
 func (k *Reassign) addMove(t *step.Task) *move {
 	before := t.Move.Before
 	if p := k.session.View.Partition(t.Partition()); k.isRunning(t, p) {
-		before = state.Without(p.Replicas, p.Adding)
+		before = state.Without(p.Replicas, p.Adding) // The cluster shows where a running move has really started.
 	}
 	m := &move{Task: t, receivers: state.Without(t.Move.After, before), sources: before}
 	if c := k.job.Changes[t.Topic]; c != nil {
@@ -247,7 +248,7 @@ func (k *Reassign) Read([]*step.Task) error {
 func (k *Reassign) Check(t *step.Task) step.Observation {
 	m := k.byTask[t]
 	if k.queue.isInBack[m] {
-		// This move was set aside. The loop checks it only in a round that checks all tasks, so all moves return.
+		// The loop checks a move in the back only in a round that checks all tasks. So bring the whole back to the front.
 		k.queue.bringToFront()
 	}
 	p := k.session.View.Partition(t.Partition())
@@ -348,7 +349,8 @@ func (k *Reassign) Gate(t *step.Task) *event.Blocker {
 	m.Turn = step.Next
 	if m.replacement == plans.FinishFirst {
 		m.Turn = step.AwaitsMove
-		// While the earlier move advances, its Blocker is nil. m then waits for its turn, without a timeout.
+		// While the earlier move advances, its Blocker is nil, and m waits without a timeout. If the earlier move is
+		// blocked, m is blocked for the same reason.
 		return m.earlier.Blocker
 	}
 	if blocker := cmp.Or(k.stuckMoveGate(m), k.health.MoveGate(k.submitted(m))); blocker != nil {
@@ -367,7 +369,8 @@ func (k *Reassign) spaceGate(m *move) *event.Blocker {
 		// for the move again after each batch.
 		m.diskTurn = 0
 	}
-	// A move with a disk turn may need space that a queued move will free, so it waits while any move advances.
+	// A move with a disk turn may need the space that a move still in the queue will free. So its gate stays open
+	// while moves change the free space of any broker, and not only of the broker that lacks the space.
 	hasDiskTurn := m.diskTurn > 0
 	awaitsOthers := hasDiskTurn && k.window.isAdvancing()
 	if blocker == nil || awaitsOthers || k.window.willChangeSpace(blocker.Broker) {
@@ -441,7 +444,8 @@ func mostUrgentFirst(a, b *move) int {
 func (k *Reassign) submitted(m *move) plans.Move {
 	out := *m.Move
 	out.Before = m.sources
-	if p := k.session.View.Partition(m.Partition()); p.IsOn(k.job.Assignment(m.Partition()).Interim) {
+	p := k.session.View.Partition(m.Partition())
+	if isReorderedByDemotion := p.IsOn(k.job.Assignment(m.Partition()).Interim); isReorderedByDemotion {
 		out.Before = p.Replicas
 	}
 	return out
@@ -566,9 +570,9 @@ func (k *Reassign) warnNotCancelled(refused []step.Left) {
 // startedByBallast reports whether the journal has the move of a task. If a retarget got no answer, the record stands
 // for both the new and the earlier move.
 func startedByBallast(s *session.Session, t *step.Task) bool {
-	m, known := s.Recorded.Moves[t.Partition()]
-	earlier := plans.Move{Before: m.Before, After: s.Recorded.Retargets[t.Partition()].Earlier}
-	return known && (isSameMove(t.Move, &m) || isSameMove(t.Move, &earlier))
+	recorded, known := s.Recorded.Moves[t.Partition()]
+	beforeRetarget := plans.Move{Before: recorded.Before, After: s.Recorded.Retargets[t.Partition()].Earlier}
+	return known && (isSameMove(t.Move, &recorded) || isSameMove(t.Move, &beforeRetarget))
 }
 
 // inFlight reports whether a move was submitted and is not known to have ended. This differs from the

@@ -42,6 +42,8 @@ func Slow(s *session.Session, job *step.Job, temp *settings.Settings) (Slowdown,
 	if s.View.MovesUnknown && len(s.Recorded.Moves) > 0 {
 		return Slowdown{}, errors.New("the controller does not list the moves in progress")
 	}
+	// At the end, ReleaseAll restores the settings that are not in wanted. Moves that continue can still need a lowered
+	// min ISR, or a rate between log dirs.
 	wanted := temporary.Wanted{}
 	for key := range s.Recorded.Settings {
 		if key.IsMinISR() || key.Name == state.LogDirRate {
@@ -81,6 +83,7 @@ type slower struct {
 // slowCopies adds the throttles of ballast's copies between brokers to wanted. It skips the partitions in
 // alreadyWanted. A copy that cannot be slowed keeps the throttles that it had at the start of the command.
 func (w *slower) slowCopies(wanted temporary.Wanted, alreadyWanted map[state.TopicPartition]bool) (result Slowdown) {
+	// First sort out the repairs. Their receivers decide which of the other copies can be slowed.
 	var candidates []state.TopicPartition
 	var repairReceivers []state.BrokerID
 	for _, m := range w.session.Recorded.SortedMoves() {
@@ -126,7 +129,8 @@ func mayStillStart(p *state.Partition, m plans.Move) bool {
 	return p == nil || (!p.InFlight() && !state.SameSet(p.Replicas, m.After))
 }
 
-// lower asks for slowedRate on a broker, unless a repair needs another rate there. It never raises a rate.
+// lower asks for slowedRate on a broker, unless wanted already has a rate there, such as that of a repair. If the
+// broker had an even lower rate at the start of the command, it asks for that one.
 func (w *slower) lower(wanted temporary.Wanted, key temporary.Key) {
 	if hasWantedRate := wanted[key].Value != ""; hasWantedRate {
 		return
@@ -162,6 +166,7 @@ func (w *slower) keep(wanted temporary.Wanted, tp state.TopicPartition) {
 	replicas := state.Union(slices.Clone(m.Before), m.After...)
 	replicas = state.Union(replicas, w.session.Recorded.Retargets[tp].Copies...)
 	wanted.Keep(ThrottleKeys(tp.Topic, replicas)...)
+	// The topic's lists may get a new value for other partitions. So add this partition's present entries to that value.
 	topic := w.job.Initial.Topic(tp.Topic)
 	for _, list := range []string{state.FollowerList, state.LeaderList} {
 		if topic == nil || w.session.Recorded.Setting(temporary.TopicKey(tp.Topic, list)) == nil {
@@ -185,11 +190,11 @@ func (w *slower) foreignFollowers() map[state.BrokerID]bool {
 	w.foreign = map[state.BrokerID]bool{}
 	for _, t := range w.job.Initial.Topics {
 		key := temporary.TopicKey(t.Name, state.FollowerList)
-		prior := w.settings.Prior(key, key.OwnValue(t.Config))
-		if prior == nil {
+		listWithoutBallast := w.settings.Prior(key, key.OwnValue(t.Config))
+		if listWithoutBallast == nil {
 			continue
 		}
-		isListed := lists.Set(listEntries(*prior))
+		isListed := lists.Set(listEntries(*listWithoutBallast))
 		for _, p := range t.Partitions {
 			for _, id := range p.Replicas {
 				if w.foreign[id] {
@@ -233,7 +238,8 @@ func (t *throttles) slowForPause(wanted temporary.Wanted) {
 		alreadyWanted[m.Partition()] = true
 	}
 	t.slower.slowCopies(wanted, alreadyWanted)
-	// Repairs wait until brokers show the values in t.asked. Those must include the entries that the pause has added.
+	// A repair starts once the brokers show the values in t.asked. slowCopies may have added entries to the same
+	// throttled replica lists, so update t.asked to the values that will really be written.
 	for key := range t.asked {
 		t.asked[key] = wanted[key].Value
 	}

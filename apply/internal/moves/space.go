@@ -55,6 +55,7 @@ func newSpaceGuard(s *session.Session, job *step.Job, h *health.Health, d *disks
 // refresh claims the space of all copies in flight, including those of other tools. It also keeps space for the
 // copies that wait for their turn.
 func (g *spaceGuard) refresh() {
+	// End all claims of the last round. Complete also charges the rest of a finished copy to its log dir.
 	for r := range g.inFlight {
 		if g.inSync(r) {
 			g.disks.Complete(r)
@@ -68,7 +69,8 @@ func (g *spaceGuard) refresh() {
 	g.disks.KeepSpaceFor(g.waitingCopies())
 }
 
-// findCopiesInFlight returns the new replicas that are not in sync yet, in the form of g.inFlight.
+// findCopiesInFlight returns the new replicas that are not in sync yet. Each maps to its move, or to nil if the run has
+// no task for it.
 func (g *spaceGuard) findCopiesInFlight() map[disks.Replica]*move {
 	inFlight := map[disks.Replica]*move{}
 	for tp, p := range g.session.View.Partitions {
@@ -132,7 +134,8 @@ func (g *spaceGuard) sizeOf(tp state.TopicPartition) int64 {
 }
 
 // targets returns a log dir for each receiver of a move, and whether the move fits now. It returns a blocker if a
-// receiver lacks the space, or if its space is unknown. A move that only waits for its turn has no blocker.
+// receiver lacks the space, or if its space is unknown. If the space exists, but is kept for other waiting copies, the
+// move does not fit and has no blocker.
 func (g *spaceGuard) targets(m *move) (targets []*disks.LogDir, fits bool, blocker *event.Blocker) {
 	if g.plannedUnchecked(m) {
 		return nil, true, nil // Kafka chooses the log dirs.
@@ -163,8 +166,8 @@ func (g *spaceGuard) targets(m *move) (targets []*disks.LogDir, fits bool, block
 }
 
 // plannedUnchecked reports whether a move can start without a check of disk space. It can if no broker
-// reports its log dirs, and the plan lacks the move's size too. Such a plan has warned its reviewer that
-// space is not checked. The reviewer of any other plan expects the check.
+// reports its log dirs, and the plan lacks the move's size too. Only such a plan has warned the user that
+// space is not checked.
 func (g *spaceGuard) plannedUnchecked(m *move) bool {
 	return len(g.disks.Dirs) == 0 && g.job.Assignment(m.Partition()).Bytes == nil
 }
@@ -310,7 +313,8 @@ func (g *spaceGuard) whyCopyUnsafe(r disks.Replica, rate int64) string {
 	if c == nil {
 		return ""
 	}
-	// While a copy is being redirected, it also keeps growing in the wrong log dir.
+	// The claim is on the log dir in which the copy should end. Until redirect has moved it there, the copy grows in
+	// the log dir where Kafka has put it. That log dir needs space for the growth until the next check.
 	const secondsUntilNextCheck = int64(2 * sizesEvery / time.Second)
 	bytesPerSecond := cmp.Or(rate, schedule.Unthrottled)
 	growth := min(c.Left, bytesPerSecond*secondsUntilNextCheck)
@@ -333,7 +337,7 @@ func (g *spaceGuard) redirect(copies []disks.Replica) error {
 		if isOfEarlierRun && (c.Dir.Closed || g.disks.WhyUnsafe(c.Dir) != "") {
 			g.chosen[r], _ = g.disks.Choose(g.copyOf(g.inFlight[r], r.Broker))
 		}
-		chosen := cmp.Or(g.chosen[r], c.Dir)
+		chosen := cmp.Or(g.chosen[r], c.Dir) // If no log dir was chosen, the copy stays in c.Dir, where it is heading.
 		g.chosen[r] = chosen
 		if chosen == c.Dir || !g.disks.CanChoose(r.Broker) {
 			continue

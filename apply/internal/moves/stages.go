@@ -93,7 +93,7 @@ func (k *Reassign) continueFrom(replicas []state.BrokerID, m *move, p *state.Par
 	m.copyProgress = copyProgress{counted: m.counted, copyFrom: m.copyFrom, untiered: m.untiered, writeMeter: m.writeMeter}
 	k.meter.updateCopies(m, p)
 	delete(k.throttles.listed, m) // The throttle that is in place does not cover the new receivers.
-	delete(k.intoFailedDir, m)
+	delete(k.intoFailedDir, m)    // A failed log dir of a new receiver gets its own warning and cancel.
 }
 
 // noteRefusedStages finds the first stages whose replica list Kafka has refused. It wraps their errors in
@@ -109,7 +109,8 @@ func (k *Reassign) noteRefusedStages(tasks []*step.Task, errs []error) {
 
 // addOtherStage adds the bytes of the past or coming stage to a report, so that it covers the whole move.
 func (m *move) addOtherStage(p *event.Progress) {
-	otherCopies := max(m.plannedCopies-m.copies, 0) // It is 0 for a move without stages.
+	// m.copies counts only the present stage. Without stages, plannedCopies is 0, so nothing is added.
+	otherCopies := max(m.plannedCopies-m.copies, 0)
 	bytes := m.bytesPerCopy() * int64(otherCopies)
 	p.Bytes += bytes
 	if m.whole == nil { // The other stage is the first one, which is over.

@@ -42,8 +42,8 @@ func isSameMove(planned, recorded *plans.Move) bool {
 	return state.SameSet(planned.After, recorded.After)
 }
 
-// followEarlier updates how a pending move replaces the earlier move of its partition. The earlier move can also finish
-// before it is replaced, which changes what is left to copy.
+// followEarlier updates how a pending move replaces the earlier move of its partition, and which replicas it starts
+// from. Those depend on whether the earlier move finishes or is replaced, and they decide what is left to copy.
 func (k *Reassign) followEarlier(m *move, p *state.Partition) {
 	m.replacement = k.replacementOf(m, p)
 	var sources []state.BrokerID
@@ -78,8 +78,10 @@ func (k *Reassign) replacementOf(m *move, p *state.Partition) plans.Replacement 
 	if replacement != plans.CancelFirst {
 		return replacement
 	}
-	// An assignment has an Origin only if the plan shows a cancel. It lists the replicas that the cancel leaves.
-	if planShowsCancel := state.SameSet(k.originOf(tp), k.job.Assignment(tp).Origin); planShowsCancel {
+	// Cancel only if that leaves the replicas that the plan shows. A plan without a cancel has no Origin, so it never
+	// matches.
+	leftByCancel, leftByPlannedCancel := k.originOf(tp), k.job.Assignment(tp).Origin
+	if state.SameSet(leftByCancel, leftByPlannedCancel) {
 		return plans.CancelFirst
 	}
 	return plans.FinishFirst
@@ -104,7 +106,8 @@ func (k *Reassign) completeRetarget(m *move, p *state.Partition) {
 	}
 	m.replacement = nothingToReplace
 	m.earlier.Fail(noFailureMessage)
-	m.counted = maps.Clone(m.earlier.onDisk) // The inherited bytes must not count as copied a second time.
+	// m continues the copies of the earlier move. Their bytes so far must not count as copied a second time.
+	m.counted = maps.Clone(m.earlier.onDisk)
 	k.meter.updateCopies(m, p)
 }
 
@@ -173,24 +176,27 @@ func (k *Reassign) cannotReplace(tp state.TopicPartition, p *state.Partition) *e
 // cancelEarlier cancels the earlier moves that the given moves replace.
 func (k *Reassign) cancelEarlier(moves []*move) error {
 	byPartition := map[state.TopicPartition]*move{}
-	var earlier []plans.Move
+	var toCancel []plans.Move
 	for _, m := range moves {
 		byPartition[m.Partition()] = m
-		// Use the replica order that Kafka's cancel leaves. The next move follows at once, so a reorder is needless.
+		// Cancel sends a second request if Kafka's cancel leaves another replica order than Before. The planned move
+		// follows at once and sets its own order. So avoid that request, and give Before the order that Kafka leaves.
 		p := k.session.View.Partition(m.Partition())
-		earlier = append(earlier, plans.Move{
+		toCancel = append(toCancel, plans.Move{
 			Topic:     m.Topic,
 			Partition: p.ID,
 			Before:    state.Without(p.Replicas, p.Adding),
 			After:     p.Target(),
 		})
 	}
-	safe, unsafe, err := SafeToCancel(k.session, earlier)
+	safe, unsafe, err := SafeToCancel(k.session, toCancel)
 	if err != nil {
 		return err
 	}
-	for _, old := range safe {
-		byPartition[old.Key()].sources = k.originOf(old.Key()) // A demotion may have reordered the replicas.
+	// Save the replica order from the journal now, because Cancel removes that record. A demotion may have changed the
+	// order there. If the planned move is cancelled later, the partition returns to this order.
+	for _, tp := range lists.Map(safe, plans.Move.Key) {
+		byPartition[tp].sources = k.originOf(tp)
 	}
 	cancelled, refused, err := Cancel(k.session, safe)
 	for _, tp := range lists.Map(cancelled, plans.Move.Key) {
@@ -207,7 +213,8 @@ func (k *Reassign) cancelEarlier(moves []*move) error {
 	return err
 }
 
-// originOf returns a partition's replicas without the new ones, in the order that the journal has for them.
+// originOf returns a partition's replicas without those that a running move adds. During a move, they are in the
+// journal's order if the journal has the same brokers.
 func (k *Reassign) originOf(tp state.TopicPartition) []state.BrokerID {
 	p := k.session.View.Partition(tp)
 	if !p.InFlight() {

@@ -99,7 +99,7 @@ func (t *throttles) followSignal() {
 }
 
 // applies reports whether a move needs a throttle, now or when it starts. The moves of other
-// tools get none.
+// tools get none. A move either keeps the rate of an earlier run (see keepsRate), or follows this run's throttle.
 func (t *throttles) applies(m *move) bool {
 	p := t.session.View.Partition(m.Partition())
 	switch {
@@ -110,7 +110,7 @@ func (t *throttles) applies(m *move) bool {
 	case !t.keepsRate(m) && t.rates == nil: // It follows this run, which has no throttle.
 		return false
 	case t.session.Pause != nil && !restoresWrites(t.session, t.job, *m.Move):
-		return false // slowForPause throttles it.
+		return false // During a pause, only repairs get the normal throttle. slowForPause throttles the other moves.
 	case t.session.View.MovesUnknown && startedByBallast(t.session, m.Task):
 		return true // The reassignments could not be read, so the move may still be running.
 	case p.IsMovingTo(m.Move.After):
@@ -163,8 +163,8 @@ func (t *throttles) remainingReceivers(m *move, p *state.Partition) []state.Brok
 }
 
 // prepare puts the chosen moves into t.next. Moves that were chosen earlier stay there if they are still
-// blocked by an unconfirmed throttle, or by brokers that are behind. Once a move is chosen, the rates of earlier runs
-// no longer apply.
+// blocked by an unconfirmed throttle, or by brokers that are behind. Once a move is chosen, t.rates stops using the
+// rates that it has inherited from earlier runs.
 func (t *throttles) prepare(chosen []*move) {
 	next := lists.Set(chosen)
 	for m := range t.next {
@@ -264,15 +264,16 @@ func (t *throttles) gate(m *move) *event.Blocker {
 // its rate until its last copy has ended.
 func (t *throttles) temporary(wanted temporary.Wanted) {
 	values := t.choose()
+	// Collect the brokers that must confirm each setting. The values are added to wanted after this loop.
 	uses := rateUses{}
 	for _, m := range t.queue.front {
 		waitsToStart := m.Status == step.Pending
 		for key, brokers := range t.settingsOf(m) {
 			if _, isRate := key.Broker(); isRate {
 				uses.add(key, t.keepsRate(m))
-				keepsValue := waitsToStart && t.mustHoldRate(m, key, brokers)
-				if keepsValue && !isCut(t.asked[key], values[key]) {
-					values[key] = t.asked[key]
+				needsSteadyRate := waitsToStart && t.mustHoldRate(m, key, brokers)
+				if needsSteadyRate && !isCut(t.asked[key], values[key]) {
+					values[key] = t.asked[key] // Repeat the last round's rate, so that the brokers can confirm it.
 				}
 			}
 			wanted[key] = temporary.Want{
@@ -322,7 +323,8 @@ func (t *throttles) mustHoldRate(m *move, key temporary.Key, brokers []state.Bro
 	if t.isUnconfirmed(key, t.asked[key], brokers...) {
 		return true
 	}
-	// While brokers are behind, a move starts only if all of its rates stay unchanged at the same time.
+	// A move needs all of its rates confirmed in the same round. Brokers that are behind confirm each change late. So
+	// even a confirmed rate must not change while the move waits for them.
 	brokersAreBehind := m.Blocker.IsLag()
 	return brokersAreBehind && t.asked[key] != ""
 }

@@ -16,7 +16,7 @@ type writeMeter struct {
 
 	// log is the last reading.
 	log state.LogReading
-	// last is the rate in the last window.
+	// last is the rate in the window that ended with that reading.
 	last state.Rate
 	// since is the time of the run's first reading. Once the copy has started, it is the time of the first
 	// reading during the copy.
@@ -49,14 +49,15 @@ func (w *writeMeter) addReading(log state.LogReading, copying bool) {
 	if rate := state.WriteRate(w.log, log); rate.Known && !isFirstReading {
 		w.writeRate = rate.BytesPerSecond
 		switch {
-		case w.duringCopy:
+		case w.duringCopy: // The copy was already running when this window began.
 			w.writeRate = max(w.writeRate, w.last.BytesPerSecond)
 		case w.last.Known:
 			w.writeRate = min(w.writeRate, w.last.BytesPerSecond)
 		}
 		w.last = rate
 		if hasCopyJustStarted := copying && !w.duringCopy; hasCopyJustStarted {
-			// From now on the higher of two rates counts. Keep the lower one, so that an old burst does not come back.
+			// The next reading takes the higher of its own rate and w.last. So store the lower rate that was just
+			// chosen. Otherwise a burst before the copy would raise the throttle after all.
 			w.last = state.KnownRate(w.writeRate)
 		}
 	}

@@ -67,9 +67,9 @@ func (w *window) countsTowardLimits(m *move) bool {
 		return false
 	}
 	barelyCopies := m.stalled() || isSlowed(w.session, w.job, m.Partition())
-	// Once the controller has ended a repair, the next one need not wait until the brokers show that.
-	awaitsStaleBrokers := m.Late
-	isEndedRepair := awaitsStaleBrokers && m.IsUrgent()
+	// Late means that the move waits for brokers that are behind. Once the controller has ended a repair, the next move
+	// need not wait until those brokers show that.
+	isEndedRepair := m.Late && m.IsUrgent()
 	return !barelyCopies && !isEndedRepair
 }
 
@@ -102,12 +102,12 @@ func (w *window) choose(candidates []*move) []*move {
 			return cmp.Or(mostUrgentFirst(a, b), cmp.Compare(s.UncertainBytes(&a.remaining), s.UncertainBytes(&b.remaining)))
 		})
 	}
-	chosen := s.Start(lists.Map(candidates, func(m *move) *schedule.Move { return &m.remaining }))
+	chosenIndexes := s.Start(lists.Map(candidates, func(m *move) *schedule.Move { return &m.remaining }))
 
 	// If no move is running and leaders can still change, then only -max-duration can be the reason why no
 	// candidate was chosen.
 	nothingInTheWay := len(w.changing) == 0 && s.LeaderChanges > 0
-	outOfTime := hasDeadline && len(chosen) == 0 && nothingInTheWay
+	outOfTime := hasDeadline && len(chosenIndexes) == 0 && nothingInTheWay
 	for _, m := range candidates {
 		m.SetTurnIf(outOfTime, step.TooLong)
 		m.NeverFits = outOfTime && !s.EndsWithin(&m.remaining, w.session.MaxDuration.Seconds())
@@ -115,6 +115,6 @@ func (w *window) choose(candidates []*move) []*move {
 			m.diskTurn = 0 // Stop keeping disk space for this move, so that shorter copies can use the space.
 		}
 	}
-	slices.Sort(chosen)
-	return lists.Map(chosen, func(i int) *move { return candidates[i] })
+	slices.Sort(chosenIndexes)
+	return lists.Map(chosenIndexes, func(i int) *move { return candidates[i] })
 }

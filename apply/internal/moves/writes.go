@@ -172,6 +172,7 @@ func (g *writeGuard) couldStartSoon(m *move) bool {
 	if m.Status != step.Pending || m.Blocked() || g.session.Stopping {
 		return false
 	}
+	// If the write guard's own gate is open, then another gate has postponed the move. A hold would not help it.
 	isPostponedByOtherGate := m.Postponed && g.gate(m) == nil
 	return !isPostponedByOtherGate
 }

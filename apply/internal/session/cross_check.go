@@ -49,8 +49,10 @@ func confirmedTopics(s *Session, topics []string) map[string]bool {
 }
 
 // contradictsISRs reports whether a broker's answer about a topic contradicts the view. It does so if a
-// partition has an ISR that is neither full nor the same as in the view. That includes an ISR that has grown but is not
-// full: the gates may have let a task pass only because the partition seemed to refuse writes already.
+// partition has an ISR that is neither full nor the same as in the view.
+//
+// Even a larger ISR can contradict the view. Take the replicas [1 2 3], and a min ISR of 2. With the ISR [1], the
+// partition refuses writes anyway, so a gate may let a task pass. With [1 2], that task could stop the producers.
 //
 // A different topic id or number of partitions is also a contradiction, because the gates have not checked
 // partitions that the view lacks.

@@ -109,7 +109,8 @@ func (s *Session) noteRunningMoves(v *View) {
 // that are out of sync. So the view shows the move as in progress, and marks it in View.Ending.
 func (s *Session) markEndingMoves(previous *View) {
 	v := s.View
-	maps.DeleteFunc(s.recentMoves, func(_ state.TopicPartition, m recentMove) bool { return !v.At.Before(m.until) })
+	hasExpired := func(_ state.TopicPartition, m recentMove) bool { return !v.At.Before(m.until) }
+	maps.DeleteFunc(s.recentMoves, hasExpired)
 	s.noteRunningMoves(previous)
 	isCloned := map[string]bool{}
 	for tp, m := range s.recentMoves {
@@ -128,7 +129,7 @@ func (s *Session) markEndingMoves(previous *View) {
 			isCloned[tp.Topic] = true
 			t := v.Topic(tp.Topic)
 			t.Partitions = slices.Clone(t.Partitions)
-			p = v.Partition(tp)
+			p = v.Partition(tp) // Point into the clone.
 		}
 		p.Adding = m.added
 		p.Removing = m.removed
@@ -145,8 +146,8 @@ func (s *Session) markEndingMoves(previous *View) {
 func (s *Session) MayUndoMove(tp state.TopicPartition, replicas []state.BrokerID) bool {
 	p := s.View.Partition(tp)
 	if p == nil || p.InFlight() {
-		// The controller is never behind, so a move that it lists is no reason to wait. A move in Ending is one:
-		// it has already ended, and only a broker that is behind still shows it.
+		// If the controller lists the move, the view is up to date, and the request need not wait. It must wait if the
+		// move is in Ending: that move is over, and only a broker that is behind still shows it.
 		return s.View.Ending[tp]
 	}
 	placed := s.Recorded.Placements[tp] // This is where ballast has last put the partition.

@@ -27,8 +27,8 @@ type Poller struct {
 	firstJump time.Duration
 	// longestJump is short enough for a stalled copy to be noticed in time.
 	longestJump time.Duration
-	// confirmsSettings means that the current round was added only to confirm the previous round's settings.
-	confirmsSettings bool
+	// addedRound is true if the last call of Hurry has asked for an early round, to confirm settings just written.
+	addedRound bool
 }
 
 const (
@@ -108,26 +108,28 @@ func (p *Poller) Hurry(wait time.Duration, wroteSettings bool, untilElections ti
 	if !p.isRehearsal() {
 		return wait
 	}
-	needed := cmp.Or(untilElections, wait)
+	shortened := cmp.Or(untilElections, wait)
+	// Add an early round to confirm the settings that this round has written. An added round never adds another one.
 	hasLongRounds := p.Interval > 2*LongestWait
-	wasAddedRound := p.confirmsSettings // An added round never adds another one.
-	p.confirmsSettings = wroteSettings && hasLongRounds && !wasAddedRound
-	if p.confirmsSettings {
-		needed = LongestWait
+	isInAddedRound := p.addedRound
+	p.addedRound = wroteSettings && hasLongRounds && !isInAddedRound
+	if p.addedRound {
+		shortened = LongestWait
 	}
-	if needed >= wait {
+	if shortened >= wait {
 		return wait
 	}
 	p.budgetUsedUntil = p.budgetUsedUntil.Add(-p.Interval) // The early round does not count against the budget.
-	return needed
+	return shortened
 }
 
 // Rounds returns how long n rounds take at least. That grows with the size of the cluster, so callers use it as the
 // lower bound of a period or a timeout.
 func (p *Poller) Rounds(n int) time.Duration { return time.Duration(n) * p.Interval }
 
-// CopiesEvery returns the time between two readings of the copies, with the argument as its minimum. A rehearsal reads
-// the copies in every long round. Otherwise brokers that have nearly finished would still look busy.
+// CopiesEvery returns the time between two readings of the copies, with the argument as its minimum. A real run reads
+// them at most in every second round. A rehearsal's rounds can be minutes apart, so it can read them in every round.
+// With older readings, brokers that have nearly finished would still look busy.
 func (p *Poller) CopiesEvery(least time.Duration) time.Duration {
 	if p.isRehearsal() {
 		return max(least, p.Interval/2)

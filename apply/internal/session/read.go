@@ -99,6 +99,7 @@ func (s *Session) SnapshotOf(topics []string) (*state.Snapshot, error) {
 		}
 		return nil
 	})
+	// A failed read sets last to nil. So if last is set, the read has worked, and at most details of a topic are missing.
 	if last != nil {
 		return last, s.StopReason()
 	}
@@ -158,16 +159,16 @@ func (s *Session) ReadConfigs(
 	var mu sync.Mutex
 	var readers errgroup.Group
 	readers.SetLimit(ParallelReads)
-	for id, keys := range s.keysByBroker(keys, ask) {
+	for id, brokerKeys := range s.keysByBroker(keys, ask) {
 		readers.Go(func() error {
-			resources := slices.Compact(lists.Map(keys, temporary.Key.Resource))
-			names := lists.SortedUnique(lists.Map(keys, func(k temporary.Key) string { return k.Name }))
+			resources := slices.Compact(lists.Map(brokerKeys, temporary.Key.Resource))
+			names := lists.SortedUnique(lists.Map(brokerKeys, func(k temporary.Key) string { return k.Name }))
 			configs, errs := s.Cluster.ConfigsFrom(s.ReadCtx, id, resources, names)
 			mu.Lock()
 			defer mu.Unlock()
 			// The keys are sorted by resource, so each key belongs to resources[i] or to the resource after it.
 			i := 0
-			for _, key := range keys {
+			for _, key := range brokerKeys {
 				if resources[i] != key.Resource() {
 					i++
 				}

@@ -251,7 +251,7 @@ func (s *Session) Write(w journal.Write, n int, send func(ctx context.Context) (
 	if err := s.Record(journal.Record{Kind: journal.KindWrite, Write: &w}); err != nil {
 		return nil, err
 	}
-	errs, err := s.send(n, send)
+	errs, err := s.sendItems(n, send)
 	if err != nil {
 		return nil, err
 	}
@@ -267,7 +267,7 @@ func (s *Session) WriteUnrecorded(n int, send func(ctx context.Context) ([]error
 	if err := s.checkLock(); err != nil {
 		return nil, err
 	}
-	return s.send(n, send)
+	return s.sendItems(n, send)
 }
 
 // checkLock returns an error if the lock is lost. It runs right before each write, because Kafka would
@@ -281,8 +281,8 @@ func (s *Session) checkLock() error {
 	return nil
 }
 
-// send sends a write, and returns one error for each of its n items.
-func (s *Session) send(n int, send func(ctx context.Context) ([]error, error)) ([]error, error) {
+// sendItems calls send, and returns one error for each of the n items of the write.
+func (s *Session) sendItems(n int, send func(ctx context.Context) ([]error, error)) ([]error, error) {
 	s.Wrote = true
 	errs, requestErr := send(s.writeCtx)
 	if requestErr == nil {

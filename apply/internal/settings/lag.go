@@ -15,8 +15,9 @@ import (
 // Three values of a setting appear here. The wanted value (v.Value) is what tasks need now. The latest value (v.latest)
 // is the last wanted value that Kafka has accepted. The prior value (record.Prior) is from before ballast's writes.
 
-// IsAccepted reports whether Kafka has accepted the wanted value, and the given brokers are late to show it. With
-// KRaft, a broker applies the metadata log in order, so it has that value before it learns of any later request.
+// IsAccepted reports whether Kafka has accepted the wanted value, and the given brokers are only late to show it.
+// A move need not wait for such a throttle. With KRaft, a broker applies the metadata log in order, so it has the
+// throttle before it learns of the move.
 func (s *Settings) IsAccepted(key temporary.Key, value string, brokers ...state.BrokerID) bool {
 	v := s.inUse[key]
 	isLatestWrite := v != nil && v.Value == value && v.latest == value
@@ -61,18 +62,18 @@ func (s *Settings) noteLatest(key temporary.Key, v *wantedValue) {
 	}
 }
 
-// resendUnlessRemoved handles a value that was confirmed, if brokers now show the value from before ballast's write.
-// Either somebody has removed ballast's value, or these brokers are behind. Unless a removal is certain, the value
-// counts as unconfirmed again. It is then written once more, without a warning.
+// resendUnlessRemoved handles brokers that show the prior value, although ballast's value was already confirmed.
+// If they may only be behind, it marks the value as unconfirmed, so that it is written again without a warning.
+// If somebody has certainly removed the value, it does nothing: temporary.Set treats that as somebody else's change.
 func (s *Settings) resendUnlessRemoved(v *wantedValue, record *temporary.Setting) {
 	showsPrior := record != nil && v.reading.Known && state.SameOverride(v.reading.Own, record.Prior)
 	if !v.attempt.Confirmed || !showsPrior {
 		return
 	}
 	now := s.session.Clock.Now()
-	// A broker never goes back to older metadata. If one has already shown ballast's value, the value was removed since.
-	// But that removal can be an earlier restore by ballast itself, which the broker shows late.
-	hadShownValue := state.Overlap(v.reading.Brokers, v.witnesses)
+	// A broker never goes back to older metadata. So if one of them has shown ballast's value before, it was removed.
+	// But ballast may have done that itself: after set, restore and set again, a late broker still shows the restore.
+	hadShownValue := state.Overlap(v.reading.Brokers, v.everShownBy)
 	mayShowOwnRestore := now.Before(v.restoreShowsBy)
 	isCertainlyRemoved := hadShownValue && !mayShowOwnRestore
 	if !isCertainlyRemoved {
@@ -120,15 +121,16 @@ func (s *Settings) recordFor(key temporary.Key, shown *string) *temporary.Settin
 	if record := s.recordOf(key); record != nil {
 		return s.ours.WithShown(record, shown)
 	}
-	old, isKnown := s.forgotten[key]
-	isRecent := isKnown && s.session.Clock.Now().Sub(old.at) < state.LagTimeout
+	old, wasRestored := s.forgotten[key]
+	isRecent := wasRestored && s.session.Clock.Now().Sub(old.at) < state.LagTimeout
 	if !isRecent || old.IsOfDeletedTopic(s.topicOf(key)) {
 		return nil
 	}
-	if record := s.ours.WithShown(&old.Setting, shown); record.IsOurs(shown) || state.SameOverride(shown, old.Prior) {
+	record := s.ours.WithShown(&old.Setting, shown)
+	if record.IsOurs(shown) || state.SameOverride(shown, old.Prior) {
 		return record
 	}
-	return nil
+	return nil // Somebody else has set the shown value, so the old record does not explain it.
 }
 
 // noteShown removes a setting from s.unshown once brokers agree that it no longer has its prior value.
@@ -151,12 +153,13 @@ func (s *Settings) awaitsOwnValue(record temporary.Setting) bool {
 		// The value can still appear. Keep the record, so that a later run recognizes the value as ballast's.
 		return waited < state.LagTimeout
 	}
-	// Delay the restore briefly, so that brokers show the value for long enough to be read.
+	// Delay the restore briefly, to give the run a chance to see the value. That avoids the long wait above.
 	return waited < session.LateAfter
 }
 
 // isRestoreLate reports whether Kafka has accepted the restore of a setting, and lag can explain why brokers
 // do not show it.
 func (s *Settings) isRestoreLate(key temporary.Key, seen session.Reading) bool {
-	return len(seen.Brokers) > 0 && s.session.Clock.Now().Sub(s.restoredAt[key]) < state.LagTimeout
+	hasAnswers := len(seen.Brokers) > 0
+	return hasAnswers && s.session.Clock.Now().Sub(s.restoredAt[key]) < state.LagTimeout
 }

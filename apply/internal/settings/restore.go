@@ -29,8 +29,8 @@ func KeysOf(records []temporary.Setting) []temporary.Key {
 
 func isThrottle(record temporary.Setting) bool { return !record.IsMinISR() }
 
-// topicOfMinISR returns the topic of a min ISR setting, and "" for a throttle. It makes
-// session.ConfirmedByOthers check only the min ISR settings.
+// topicOfMinISR returns the topic of a min ISR setting, and "" for a throttle. session.ConfirmedByOthers lets items
+// without a topic pass, so with this function it checks only the min ISR settings.
 func topicOfMinISR(record temporary.Setting) string {
 	if record.IsMinISR() {
 		return record.Of
@@ -48,7 +48,7 @@ func (s *Settings) unwanted(wanted temporary.Wanted) []temporary.Setting {
 
 // Unused returns the journal's settings that are not wanted, and can be restored now. It leaves out the
 // throttles of brokers that are down. A later run removes those throttles after the broker has returned.
-// A restarted broker can be left out too, if several brokers have stale metadata that shows it as down.
+// A broker that has just restarted also counts as down, as long as stale metadata shows it as down.
 func (s *Settings) Unused(wanted temporary.Wanted) []temporary.Setting {
 	return lists.Filter(s.unwanted(wanted), s.reachable)
 }
@@ -100,7 +100,7 @@ func (s *Settings) ReleaseAll(wanted temporary.Wanted) error {
 		if err := s.release(s.Unused(wanted)); err != nil {
 			return err
 		}
-		s.markReturnedBrokers()
+		s.markReturnedBrokers() // This can change which brokers count as down.
 		s.reportSkippedBrokers(wanted)
 		switch {
 		case len(s.Unused(wanted)) == 0:
@@ -113,8 +113,8 @@ func (s *Settings) ReleaseAll(wanted temporary.Wanted) error {
 		if err := s.session.Sleep(wait); err != nil {
 			return err
 		}
-		// Refresh the view during a longer wait. A broker may have died or returned, or a replica that
-		// blocks the restore of a min ISR may have caught up.
+		// Refresh the view if the wait gets long, or if a broker was down. A broker may have died or returned, or a
+		// replica that blocks the restore of a min ISR may have caught up.
 		isLongWait := wait == session.LongestWait
 		hasSkippedDownBroker := len(s.skipped) > 0
 		if isLongWait || hasSkippedDownBroker {
@@ -125,11 +125,11 @@ func (s *Settings) ReleaseAll(wanted temporary.Wanted) error {
 	}
 }
 
-// markReturnedBrokers checks the brokers that have a throttle and that the view shows as down. The view
-// may be stale, because it can come from a broker that has lost contact with the controller. Other
-// metadata can be stale too, so a broker is marked as alive only if it also answers a request itself.
+// markReturnedBrokers marks throttled brokers that have returned as alive in the view, so that their throttles get
+// removed. The view can miss a return if it comes from a broker that has lost contact with the controller.
+// A broker has returned if fresh metadata shows it as alive, and it also answers a request itself.
 func (s *Settings) markReturnedBrokers() {
-	down := map[state.BrokerID]temporary.Key{}
+	down := map[state.BrokerID]temporary.Key{} // Each broker has one of its throttles, to ask it about.
 	for key, record := range s.session.Recorded.Settings {
 		if id, _ := key.Broker(); !s.reachable(record) {
 			down[id] = key
@@ -166,8 +166,8 @@ func (s *Settings) release(records []temporary.Setting) error {
 		seen := shown[record.Key]
 		isOfDeletedTopic := record.IsOfDeletedTopic(s.topicOf(record.Key))
 		if isOfDeletedTopic {
-			// A new topic with the same name must not get the deleted topic's earlier value. So a restore only
-			// removes ballast's value.
+			// The topic was created again, and must not get the deleted topic's prior value. Without a prior value,
+			// the restore only removes ballast's value.
 			record.Prior = nil
 		}
 		action := s.releaseAction(record, seen)
@@ -200,11 +200,12 @@ func (s *Settings) release(records []temporary.Setting) error {
 
 // writePriorValues sends the restores of the given settings, and notes when to send them again.
 func (s *Settings) writePriorValues(records []temporary.Setting) error {
+	// A min ISR is raised only if two brokers confirm the ISRs that its gate has seen. Throttles always pass.
 	records = session.ConfirmedByOthers(s.session, records, topicOfMinISR)
 	errs, err := s.Alter(journal.OpRestore, records, PriorValue)
 	for i, answer := range errs {
 		key := records[i].Key
-		s.restoring[key] = s.session.Clock.Now().Add(ResendAfter(answer))
+		s.resendRestoreAt[key] = s.session.Clock.Now().Add(ResendAfter(answer))
 		if answer == nil && s.restoredAt[key].IsZero() {
 			s.restoredAt[key] = s.session.Clock.Now()
 		}
@@ -233,7 +234,8 @@ func (s *Settings) releaseAction(record temporary.Setting, seen session.Reading)
 	if s.awaitsOwnValue(record) {
 		return temporary.Wait
 	}
-	// If the topic had no min ISR of its own, the restore makes it inherit one again.
+	// If the topic had no min ISR of its own, the restore makes it inherit one again. Find out which, for the checks
+	// below. If the cluster does not show it now, use the value from before this run lowered it.
 	inherited := 0
 	if record.IsMinISR() && record.Prior == nil {
 		inherited = cmp.Or(s.health.InheritedMinISR(record.Of), s.inherited[record.Of])
@@ -248,7 +250,7 @@ func (s *Settings) releaseAction(record temporary.Setting, seen session.Reading)
 		s.blockers[record.Key] = s.health.MinISRGate(record.Of, seen.Number(), record.PriorMinISR(inherited))
 	}
 	isGateClosed := s.blockers[record.Key] != nil
-	resendAt := s.restoring[record.Key]
+	resendAt := s.resendRestoreAt[record.Key]
 	if isGateClosed || s.session.Clock.Now().Before(resendAt) {
 		return temporary.Wait
 	}

@@ -35,8 +35,8 @@ type Settings struct {
 
 	// inUse has the settings that tasks currently need.
 	inUse map[temporary.Key]*wantedValue
-	// restoring has the earliest time at which each setting's restore can be sent again.
-	restoring map[temporary.Key]time.Time
+	// resendRestoreAt has the earliest time at which each setting's restore can be sent again.
+	resendRestoreAt map[temporary.Key]time.Time
 	// restoredAt is when Kafka first accepted each setting's restore.
 	restoredAt map[temporary.Key]time.Time
 	// unshown has the settings whose latest value brokers have not shown yet, with the time when Kafka accepted it.
@@ -73,16 +73,17 @@ type Settings struct {
 type wantedValue struct {
 	temporary.Want
 	attempt temporary.Attempt
-	// shownBy lists the brokers that have confirmed the value.
+	// shownBy lists the brokers that have confirmed the value. It is emptied whenever they must confirm it again.
 	shownBy []state.BrokerID
-	// witnesses lists the brokers that have confirmed this value or an earlier one.
-	witnesses []state.BrokerID
+	// everShownBy lists the brokers that have ever confirmed this value, or an earlier wanted value.
+	everShownBy []state.BrokerID
 	// reading is what brokers have answered last.
 	reading session.Reading
 	// latest is the last wanted value that Kafka has accepted, and latestAt is when Kafka first accepted it.
 	latest   string
 	latestAt time.Time
-	// restoreShowsBy is the time until which brokers can still show an earlier restore of the setting.
+	// restoreShowsBy is set if ballast restored the setting shortly before it was wanted again. Until that time,
+	// brokers that are behind can show the prior value because of that restore.
 	restoreShowsBy time.Time
 	// since is when the value was first wanted, or was last known to be in place.
 	since time.Time
@@ -92,7 +93,7 @@ type wantedValue struct {
 
 	// The next three fields detect a cluster that accepts a value, but drops it. See noteAccepted and Gate.
 	//
-	// acceptedAt is when Kafka accepted the value. It is reset once brokers show any value for the config.
+	// acceptedAt is when the wait for an accepted write began. It is reset once brokers show any value for the config.
 	acceptedAt time.Time
 	// resent is true if acceptedAt is the time of the second write.
 	resent bool
@@ -145,18 +146,18 @@ func New(s *session.Session, job *step.Job, h *health.Health) *Settings {
 	// The seed comes from the session's clock, so that a run on a simulated clock is reproducible.
 	random := rand.New(rand.NewPCG(uint64(s.Began.UnixNano()), 0))
 	return &Settings{
-		suffix:     temporary.NewSuffix(random.Uint64()),
-		session:    s,
-		job:        job,
-		health:     h,
-		inUse:      map[temporary.Key]*wantedValue{},
-		restoring:  map[temporary.Key]time.Time{},
-		restoredAt: map[temporary.Key]time.Time{},
-		unshown:    map[temporary.Key]time.Time{},
-		forgotten:  map[temporary.Key]forgottenRecord{},
-		blockers:   map[temporary.Key]*event.Blocker{},
-		inherited:  map[string]int{},
-		skipped:    map[state.BrokerID]bool{},
+		suffix:          temporary.NewSuffix(random.Uint64()),
+		session:         s,
+		job:             job,
+		health:          h,
+		inUse:           map[temporary.Key]*wantedValue{},
+		resendRestoreAt: map[temporary.Key]time.Time{},
+		restoredAt:      map[temporary.Key]time.Time{},
+		unshown:         map[temporary.Key]time.Time{},
+		forgotten:       map[temporary.Key]forgottenRecord{},
+		blockers:        map[temporary.Key]*event.Blocker{},
+		inherited:       map[string]int{},
+		skipped:         map[state.BrokerID]bool{},
 	}
 }
 
@@ -170,8 +171,8 @@ func (s *Settings) InPlace(key temporary.Key, value string, brokers ...state.Bro
 // Gate returns a blocker if a wanted value cannot be written, or if the given brokers take unusually long
 // to confirm it. During the usual short wait, Gate returns nil, so callers must also check InPlace.
 //
-// The argument name is the gate to report for a long wait. Brokers that may only be behind get lagBlocker instead.
-func (s *Settings) Gate(name string, key temporary.Key, brokers ...state.BrokerID) *event.Blocker {
+// The blocker for a long wait is reported under gateName, unless the brokers may only be behind.
+func (s *Settings) Gate(gateName string, key temporary.Key, brokers ...state.BrokerID) *event.Blocker {
 	v := s.inUse[key]
 	if v == nil {
 		return nil
@@ -191,13 +192,14 @@ func (s *Settings) Gate(name string, key temporary.Key, brokers ...state.BrokerI
 	case waited <= usualWait:
 		return nil
 	}
+	// The value counts as dropped if brokers still showed no value at all, long after Kafka had accepted it.
 	isDropped := !v.acceptedAt.IsZero() && v.missingAt.Sub(v.acceptedAt) > s.dropPatience()
 	if isDropped {
-		return event.ClusterBlocker(name, event.NoBroker, "",
+		return event.ClusterBlocker(gateName, event.NoBroker, "",
 			"the cluster accepted %s, but does not show it, and may have dropped it. No copy starts without it", key).
 			With(plans.HostedAdvice).LastingIf(true)
 	}
-	return event.ClusterBlocker(name, unconfirmed[0], "Check the logs of the brokers.",
+	return event.ClusterBlocker(gateName, unconfirmed[0], "Check the logs of the brokers.",
 		"%s is not in effect yet. No copy starts without it", key)
 }
 
@@ -317,19 +319,20 @@ func (s *Settings) track(wanted temporary.Wanted) {
 	})
 	for key, w := range wanted {
 		if w.Value == "" {
-			continue
+			continue // An empty value means that the setting is neither written nor restored.
 		}
 		v := s.inUse[key]
 		if v == nil {
 			v = &wantedValue{}
 			s.inUse[key] = v
 		}
-		// At this point, v still has the value that the previous round wanted.
-		isNew := v.Value == ""
-		if isNew || s.InPlace(key, v.Value, v.Brokers...) {
+		// Gate measures the wait for the brokers from v.since. Restart it, unless the previous value is still unconfirmed.
+		previous := v.Want
+		isNew := previous.Value == ""
+		if isNew || s.InPlace(key, previous.Value, previous.Brokers...) {
 			v.since = s.session.View.At
 		}
-		if v.Value != w.Value {
+		if previous.Value != w.Value {
 			v.shownBy = nil
 		}
 		if id, ofBroker := key.Broker(); ofBroker {
@@ -340,7 +343,8 @@ func (s *Settings) track(wanted temporary.Wanted) {
 		if w.Steered {
 			v.attempt.Suffix = s.suffix
 		}
-		delete(s.restoring, key)
+		// The setting is wanted, so forget any restore of it that had begun.
+		delete(s.resendRestoreAt, key)
 		delete(s.restoredAt, key)
 	}
 }
@@ -353,6 +357,10 @@ type decision struct {
 	next   temporary.Setting
 	shown  session.Reading
 }
+
+// isChangedByOthers reports whether the decision reacts to somebody else's change. That is so for PutBack, Correct and
+// Yield, which are the only actions of a decision besides Write.
+func (d decision) isChangedByOthers() bool { return d.action != temporary.Write }
 
 // These are the values for the argument verify of compare.
 const (
@@ -417,10 +425,11 @@ func (s *Settings) compare(verify bool) ([]decision, error) {
 			}
 		default:
 			v.shownBy = nil
-			if isChangedByOthers := action != temporary.Write; isChangedByOthers {
+			d := decision{key: key, action: action, next: next, shown: shown[key]}
+			if d.isChangedByOthers() {
 				v.lost = true
 			}
-			decisions = append(decisions, decision{key: key, action: action, next: next, shown: shown[key]})
+			decisions = append(decisions, d)
 		}
 	}
 	s.reportThrottles(confirmed)
@@ -446,7 +455,7 @@ func (v *wantedValue) noteConfirmed(brokers []state.BrokerID) {
 	v.lost = false
 	v.blocker = nil
 	v.shownBy = state.Union(v.shownBy, brokers...)
-	v.witnesses = state.Union(v.witnesses, brokers...)
+	v.everShownBy = state.Union(v.everShownBy, brokers...)
 }
 
 // set carries out the decisions of compare. It returns an error if somebody keeps changing a throttle,
@@ -464,7 +473,7 @@ func (s *Settings) set(decisions []decision) error {
 			// The run corrects somebody else's change only once, and yields to the second.
 			changedTwice = fmt.Errorf("somebody has changed %s twice", d.key)
 			continue
-		case d.action != temporary.Write: // The action is PutBack or Correct.
+		case d.isChangedByOthers(): // The action is PutBack or Correct.
 			s.noteCorrection(d)
 		}
 		if t := s.topicOf(d.key); t != nil {
@@ -508,7 +517,7 @@ func (s *Settings) write(values []temporary.Setting) error {
 func (s *Settings) noteWritten(value temporary.Setting, answer error) {
 	v := s.inUse[value.Key]
 	s.ours.Add(value)
-	v.announce = !value.IsMinISR()
+	v.announce = !value.IsMinISR() // A min ISR is announced before its write, by prepareToLowerMinISR.
 	s.Written = s.session.Clock.Now()
 	if v.lost {
 		// Copies are running without this throttle. Retry soon, because it can be removed again before it
@@ -546,17 +555,15 @@ func (s *Settings) blockMovesThatNeed(value temporary.Setting, rejection error) 
 
 // noteAccepted notes that Kafka has accepted the value. The argument patience is how long the value can
 // stay invisible before Gate treats it as dropped by the cluster.
-//
-// A throttle can also be invisible because another tool has removed it. So it is written again after half of that
-// time. The second write restarts the wait, but later writes do not.
 func (v *wantedValue) noteAccepted(key temporary.Key, now time.Time, patience time.Duration) {
 	switch {
-	case v.acceptedAt.IsZero():
+	case v.acceptedAt.IsZero(): // The first write starts the wait.
 		v.acceptedAt, v.resent = now, false
 		if !key.IsMinISR() {
+			// A throttle can also be invisible because another tool has removed it. So try again before the wait is over.
 			v.resendAt = now.Add(patience / 2)
 		}
-	case !v.resent:
+	case !v.resent: // The second write restarts the wait. Later writes do not, or it would never end.
 		v.acceptedAt, v.resent = now, true
 	}
 }
@@ -644,8 +651,9 @@ func (s *Settings) Alter(
 		return lists.Map(alterOf, func(i int) error { return errs[i] }), err
 	}
 	if op == journal.OpSet && !slices.ContainsFunc(records, s.needsRecord) {
+		// The journal already has enough to restore these settings. So the new values are noted only in memory.
 		for _, record := range records {
-			s.session.Recorded.Settings[record.Key] = record // The latest value is kept only in memory.
+			s.session.Recorded.Settings[record.Key] = record
 		}
 		return s.session.WriteUnrecorded(len(records), send)
 	}

@@ -41,8 +41,8 @@ func (s *Settings) recordOf(key temporary.Key) *temporary.Setting {
 // show the new id, so two brokers are asked before such values are put back.
 func (s *Settings) withoutRecreated(decisions []decision) []decision {
 	changedByOthers := lists.Filter(decisions, func(d decision) bool {
-		isChangedByOthers := d.action != temporary.Write
-		return isChangedByOthers && s.topicOf(d.key) != nil
+		isLiveTopic := s.topicOf(d.key) != nil
+		return d.isChangedByOthers() && isLiveTopic
 	})
 	if len(changedByOthers) == 0 {
 		return decisions
@@ -68,13 +68,12 @@ func (s *Settings) withoutRecreated(decisions []decision) []decision {
 func (s *Settings) releaseOfDeletedTopic(record temporary.Setting, seen session.Reading) temporary.Action {
 	confirmed := session.ConfirmedByOthers(s.session, []string{record.Of}, func(topic string) string { return topic })
 	viewMayBeStale := len(confirmed) == 0
-	nextRestoreAt := s.restoring[record.Key]
 	switch {
 	case !seen.Known, viewMayBeStale:
 		return temporary.Wait
 	case record.IsMinISR(), !record.IsOurs(seen.Own):
 		return temporary.Forget
-	case s.session.Clock.Now().Before(nextRestoreAt):
+	case s.session.Clock.Now().Before(s.resendRestoreAt[record.Key]):
 		return temporary.Wait
 	}
 	return temporary.Restore

@@ -129,7 +129,7 @@ type Info struct {
 	// DoneEvent is the kind of event that announces a success. It defaults to event.StepDone.
 	DoneEvent event.Kind
 	// WhyReverted is the failure message for a task that was undone: a broker has shown its effect, and no longer does.
-	// A kind needs it only if the kind is a Placer, returns Answers, or sets BypassesMetadata.
+	// The loop can notice that only if the kind is a Placer, returns Answers, or sets BypassesMetadata.
 	WhyReverted string
 
 	// AlreadyErr is the error with which Kafka answers if the request was carried out before, for example

@@ -21,8 +21,8 @@ func (a *Answers) Add(id state.BrokerID, isShown bool) {
 	}
 }
 
-// Observation returns the state of a task that is done only once every broker that answers shows it. There must be at
-// least one answer.
+// Observation returns Completed if every broker that has answered shows the task's write. If only some do, a submitted
+// task is late. In all other cases, the task has not started. There must be at least one answer.
 func (a *Answers) Observation(t *Task) Observation {
 	switch {
 	case len(a.Behind) == 0:
@@ -48,7 +48,7 @@ type Placer interface {
 	// Receivers returns the brokers that get a replica.
 	Receivers(t *Task) []state.BrokerID
 	// IsShown reports whether a broker has learned of a task's request. The argument topic comes from the metadata of
-	// that broker alone, and has no moves in progress.
+	// that broker alone. Metadata does not say which moves are in progress, so topic lists none.
 	IsShown(t *Task, topic *state.Topic) bool
 }
 

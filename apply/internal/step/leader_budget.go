@@ -13,7 +13,7 @@ type LeaderBudget struct {
 	Limit   config.Elections
 	Used    int                           // The number of changes in the current interval.
 	began   time.Time                     // The current interval began at this time.
-	counted map[state.TopicPartition]bool // A move was counted for these partitions in the current interval.
+	counted map[state.TopicPartition]bool // Used already includes these partitions' elections. See Count.
 }
 
 // Left returns how many leaders can still change in the current interval. It starts a new interval if the

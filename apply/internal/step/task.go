@@ -41,7 +41,7 @@ type Task struct {
 	// Reply says what is known about the effect of the task's last request.
 	Reply Reply
 
-	// Seen is what this round's check has found. It is StageUnknown if the round has skipped the task.
+	// Seen is the stage that this round's check has found. It is StageUnknown if the round has skipped the task.
 	Seen Stage
 	// MismatchSince is when the cluster began to show something unexpected. See MismatchLasts.
 	MismatchSince time.Time
@@ -69,14 +69,14 @@ type Task struct {
 	Postponed bool
 }
 
-// SetStatus changes the task's status, and ends all of its waits except a wait for another task. It does nothing if
-// the table of transitions does not allow the change.
+// SetStatus changes the task's status, and ends all of its waits except AwaitsTask. It does nothing if the table of
+// transitions does not allow the change.
 func (t *Task) SetStatus(to Status) {
 	if !slices.Contains(transitions[t.Status], to) {
 		return
 	}
 	t.Status = to
-	if !t.Blocked() {
+	if t.Turn != AwaitsTask {
 		t.Turn = Next
 	}
 	t.MismatchSince = time.Time{}
@@ -126,8 +126,8 @@ func (t *Task) Active() bool {
 		return false
 	}
 	if t.Unrelated {
-		// The run leaves such a move running. But if the move seems to be over, the run waits until that is certain, so
-		// that it can restore the move's throttles.
+		// The run does not wait for a move outside of -target, unless the cluster no longer shows it as expected. The
+		// move then seems to be over. The run waits until that is certain, so that it can restore the move's throttles.
 		seemsOver := !t.MismatchSince.IsZero()
 		return seemsOver
 	}
