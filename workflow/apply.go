@@ -71,7 +71,8 @@ type applyRun struct {
 	request ApplyRequest
 	// rehearsal is nil if the run changes a live cluster.
 	rehearsal *rehearsal
-	// checkedCommit is the cluster's last applied commit, once checkCheckout has compared it with the checkout.
+	// checkedCommit is the last applied commit that checkCheckout has already looked for, or "". It prevents a second
+	// check of the same commit.
 	checkedCommit string
 	// cursorsAtResume has the cursors from before the first write of a resumed run, by name. A cursor records the
 	// last applied commit and the merged changes that are still pending.
@@ -191,8 +192,8 @@ func (r *applyRun) useSavedPlan(ctx context.Context) (err error) {
 // plan must not choose the policies that check it.
 func (r *applyRun) checkDirOfPlan() error {
 	o := &r.ws.Options
-	namesDir := o.Dir != "."
-	if o.Connect.SpecifiesCluster() || files.HasConfiguration(o.Dir) || namesDir {
+	isDefaultDir := o.Dir == "."
+	if o.Connect.SpecifiesCluster() || files.HasConfiguration(o.Dir) || !isDefaultDir {
 		return nil
 	}
 	suggested := r.ws.Invocation
@@ -212,7 +213,7 @@ func (r *applyRun) checkDirOfPlan() error {
 // connectForOlderPlan connects to the cluster for a saved or resumed plan. Errors in the configuration matter
 // only if they concern that plan. The method approve checks for those errors later.
 func (r *applyRun) connectForOlderPlan(ctx context.Context) error {
-	r.ws.scope = plans.Only() // The scope is empty, so that errors in single declarations do not count yet.
+	r.ws.scope = plans.Only() // With an empty scope, an error in one topic's block does not prevent the connection.
 	if err := r.ws.connect(ctx); err != nil {
 		return err
 	}
@@ -266,10 +267,11 @@ func (r *applyRun) run(ctx context.Context, o apply.Options) (apply.Result, erro
 	if ctx.Err() != nil {
 		return apply.Result{}, diag.Interrupted()
 	}
-	// From here on, the run itself waits for a missing controller, for up to gate_timeout. Single reads need not wait.
+	// The run itself waits for a missing controller, for up to gate_timeout. So reset the client to its default, with
+	// which a read retries for only a few seconds.
 	const clientDefault = 0
 	r.ws.Client.LimitWaitForController(clientDefault)
-	// The run outlives ctx, because it must still record what it leaves behind.
+	// When ctx ends, it only asks the run to stop. The run must still be able to write its progress to the journal.
 	o.Stop = ctx.Done()
 	result, err := r.request.Execute(context.WithoutCancel(ctx), o)
 	if r.rehearsal != nil {

@@ -26,8 +26,8 @@ func (r *applyRun) approve(ctx context.Context, p *plans.Plan, live *state.Snaps
 	r.Plan = p
 	isNewPlan := !r.request.Resume && r.request.PlanFile == ""
 	if isNewPlan {
-		// This process has just made the plan from the configuration. But a job may have applied a merge
-		// while this process waited for confirmation or for the lock.
+		// This process has just made the plan from the configuration, so only the checkout needs another check.
+		// A CI job may have applied a newer commit while this process waited for confirmation or for the lock.
 		const isAttended = false // Whoever confirmed the plan did not know of such a merge.
 		return r.checkCheckout(ctx, isAttended)
 	}
@@ -60,12 +60,14 @@ func (r *applyRun) checkPlan() error {
 	return apply.CheckPlan(p)
 }
 
-// checkUnattendedLosses refuses -auto-approve for a plan that deletes records, if jobs apply merges to the
-// cluster. On such a cluster, allow_data_loss may be left from an earlier merge, and somebody may have changed the
-// value by hand since. The loss is allowed if -target names the setting, or if a merged change of it is still pending.
+// checkUnattendedLosses refuses -auto-approve for a plan that deletes records, on a cluster where CI jobs run
+// `apply -changed`. For example, a merge lowers a retention with allow_data_loss, and somebody later raises it by hand.
+// The old allow_data_loss must not let an unattended run lower it again.
 //
-// With -local-journal, or if the journal could not be read, it is unknown whether jobs apply merges. The rule then
-// applies, too.
+// The loss is allowed if -target names the setting, or if a merged change of the setting is still pending.
+//
+// With -local-journal, or if the journal could not be read, it is unknown whether such jobs run. The check then
+// assumes that they do.
 func (r *applyRun) checkUnattendedLosses(ctx context.Context, live *state.Snapshot) error {
 	if !r.request.AutoApprove || r.rehearsal != nil {
 		return nil
@@ -84,7 +86,7 @@ func (r *applyRun) checkUnattendedLosses(ctx context.Context, live *state.Snapsh
 		}
 	}
 	if len(unrequested) > 0 {
-		// After an error, no change counts as pending.
+		// A pending merged change also requests its loss. If assessOpenChanges fails, the losses stay unrequested.
 		cursor := r.ws.cursorIn(ctx, r.ws.Journal.LastRead())
 		open, _ := r.ws.assessOpenChanges(ctx, cursor, observation{snapshot: live})
 		for _, change := range lists.Filter(open, merge.Open.IsPending) {
@@ -143,12 +145,12 @@ func (r *applyRun) checkDeclared() error {
 	if hasConfiguration := len(d.Files) > 0; !hasConfiguration {
 		return nil
 	}
-	name, p := "The journal's plan ", r.Plan
+	subject, p := "The journal's plan ", r.Plan
 	if r.request.PlanFile != "" {
-		name, p = "The plan ", destructivePart(r.Plan)
+		subject, p = "The plan ", destructivePart(r.Plan)
 	}
 	if what := planner.Undeclared(d, p); what != "" {
-		return diag.Fail(name+what+", but the configuration does not",
+		return diag.Fail(subject+what+", but the configuration does not",
 			"Nothing was applied. To make a new plan: %s", r.ws.Suggest("plan"))
 	}
 	return nil
@@ -191,6 +193,7 @@ func (r *applyRun) useJournalOfPlan() error {
 			"The plan uses %s, the configuration %s. Nothing was applied. Plan again: %s",
 			describeJournal(ofPlan), describeJournal(*declared), r.ws.withFlags(r.planAgain("FILE")))
 	}
+	// This matters only without a configuration. It makes openJournal open the plan's journal.
 	declared.Backend = ofPlan.Backend
 	declared.Topic = ofPlan.Topic
 	return nil

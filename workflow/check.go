@@ -51,7 +51,7 @@ func (ws *workspace) checkLive(ctx context.Context, o check.Options, wait time.D
 	c := &liveCheck{ws: ws, traffic: traffic, options: o}
 	deadline := time.Now().Add(wait)
 	previousPassed := false
-	announced := ""
+	announcedFailure := ""
 	for {
 		began := time.Now()
 		isLast := !began.Before(deadline)
@@ -68,9 +68,9 @@ func (ws *workspace) checkLive(ctx context.Context, o check.Options, wait time.D
 			}
 			return r, err
 		}
-		if !passed && failure != announced {
+		if !passed && failure != announcedFailure {
 			ws.Options.Reporter.Notice("Waiting: " + phrase.Safe(failure))
-			announced = failure
+			announcedFailure = failure
 		}
 		previousPassed = passed
 
@@ -114,8 +114,8 @@ type liveCheck struct {
 	wasQuick bool
 }
 
-// backoff returns the shortest pause before the next check. Full checks are expensive, so the pause grows while
-// only they find the failure. It starts at 1s, and doubles after every two such checks, up to 8s.
+// backoff returns the shortest pause before the next check. If quick checks cannot see the failure, every check is a
+// full one, which is expensive. So the pause starts at 1s, and doubles after every two failed full checks, up to 8s.
 func (c *liveCheck) backoff() time.Duration {
 	const maxDoublings = 3
 	doublings := min(c.fullFailures/2, maxDoublings)
@@ -172,8 +172,8 @@ func (c *liveCheck) quickFailure(ctx context.Context) *check.Report {
 	return r
 }
 
-// full reads the whole cluster and checks it. If the read fails, the snapshot is nil, and full closes the connections,
-// so that the next check can try another bootstrap address.
+// full reads the whole cluster and checks it. If the read fails, it returns no snapshot. It then also closes the
+// connections, so that the next check can try another bootstrap address.
 func (c *liveCheck) full(ctx context.Context) (*check.Report, *state.Snapshot, error) {
 	if c.ws.Client == nil {
 		if err := c.ws.dial(ctx); err != nil {

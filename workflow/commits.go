@@ -45,7 +45,7 @@ func loadHead(ctx context.Context, ws *workspace) (h *git.History, options plann
 	if ws.Loaded.Desired != nil {
 		options.ConfigDiagnostics = slices.DeleteFunc(options.ConfigDiagnostics, merge.IsIsolated)
 	}
-	// The error is ignored. One team can cause it with a .gitattributes file, and that must not block the
+	// Ignore a failure of Uncommitted. One team's .gitattributes file can cause it, and that must not block the
 	// other teams.
 	if changed, _ := checkout.Uncommitted(ctx); len(changed) > 0 {
 		ignored := warning("uncommitted_changes", "Uncommitted changes are ignored",
@@ -106,8 +106,8 @@ func (ws *workspace) cursorIn(ctx context.Context, recorded *journal.State) jour
 		return c
 	}
 	defer checkout.Close()
-	// A directory has one block per Kafka cluster. So if the directory has a cursor under another label, the
-	// block was renamed, and the cursor belongs to it.
+	// No cursor has this label, but the cluster block may have been renamed. A directory has only one block per Kafka
+	// cluster. So a cursor of the same directory and repository belongs to this block, whatever its label.
 	ofDirectory := lists.Filter(slices.Collect(maps.Values(cursors)), func(c journal.Cursor) bool {
 		if c.Dir != checkout.Dir {
 			return false
@@ -150,10 +150,11 @@ func (m *mergeRun) chooseCursor(
 	h, label := m.history, m.ws.Loaded.Desired.Cluster.Name
 	name, c = cursorOf(cursors, label)
 	if name == "" {
-		// The cluster block is renamed or new. After a rename, the cursor keeps its old name.
-		newName := fmt.Sprintf("%s@%.12s", label, h.Head)
+		// No cursor has this label. A renamed cluster block keeps its cursor and that cursor's name. A new block gets
+		// an empty cursor with a new name.
+		nameIfNew := fmt.Sprintf("%s@%.12s", label, h.Head)
 		name, c, err = renamedCursor(ctx, h, cursors)
-		return cmp.Or(name, newName), c, err
+		return cmp.Or(name, nameIfNew), c, err
 	}
 	err = h.CheckAncestor(ctx, c.Commit)
 	switch {
@@ -236,7 +237,7 @@ func commitBeforeCluster(ctx context.Context, h *git.History) (parent string, ad
 	}
 	label := h.Latest.Desired.Cluster.Name
 	isNewLabel := label != "" && !slices.Contains(before.Clusters, label)
-	// Read returns an empty version unless the parent declares the head's cluster, under whichever label.
+	// Read loads only the head's cluster, even under an older label. If the parent lacks that cluster, before is empty.
 	parentDeclaresCluster := !before.IsEmpty() && len(before.Clusters) > 0
 	// A block that has disappeared may be this one under its old label.
 	removesBlock := slices.ContainsFunc(before.Clusters, func(earlier string) bool {
@@ -293,8 +294,8 @@ func (m *mergeRun) readStart(ctx context.Context) (v *merge.Version, err error) 
 		return nil, merge.Unusable("the configuration of commit %.12s has errors: %s (%s)",
 			commit, first.Summary, place)
 	}
-	// The first job can start from a commit that lacks this cluster. With -since, a later job can too, if the commit
-	// declares other clusters. That is how a new or rebuilt cluster gets everything that is declared.
+	// If the start commit lacks this cluster, every declaration counts as a change. That sets up a new or rebuilt
+	// cluster. The first job may always start there. A later job needs -since, and a commit that declares other clusters.
 	isFirstJob := m.cursor.Commit == ""
 	declaresAnyCluster := len(v.Clusters) > 0
 	mayLackCluster := isFirstJob || (m.options.Since != "" && declaresAnyCluster)

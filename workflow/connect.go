@@ -49,7 +49,7 @@ func checkIdentity(f ConnectFlags, d *config.Desired, bootstrap []string, found 
 	if !f.Writes || f.Embedded {
 		return nil
 	}
-	// The block has no cluster_id here, because kafka.Dial has already refused a wrong one.
+	// The block must lack a cluster_id: a matching one has returned above, and kafka.Dial has refused a wrong one.
 	err := diag.FailAt(d.Cluster.Source, "missing_attribute", fmt.Sprintf("Cluster %q needs its cluster_id", own.Label),
 		"With several clusters, a wrong address could make ballast change the wrong cluster. Nothing was written.\n"+
 			"Check that the brokers at %s are part of cluster %q.", brokers, own.Label)

@@ -10,9 +10,10 @@ import (
 	"ballast/workflow/files"
 )
 
-// Consumers reads the groups that match the globs, or all groups, with the cluster before and after a plan. The
-// plan comes from the given file, or from the configuration if file is "". isComplete is false if the plan has
-// errors, or if a group was missed. It fails if the plan or the cluster cannot be read.
+// Consumers reads the groups that match the globs, or all groups. The result also has the cluster as it is now, and as
+// it would be after a plan. The plan comes from the given file, or from the configuration if file is "".
+// isComplete is false if the plan has errors, or if a group was missed. Consumers fails if the plan or the cluster
+// cannot be read.
 func Consumers(
 	ctx context.Context, o Options, file string, globs []string,
 ) (r *consumers.Reading, isComplete bool, err error) {
@@ -45,7 +46,7 @@ func planForConsumers(
 	onlyCluster := ws.Options.Connect.SpecifiesCluster() && !files.HasConfiguration(ws.Options.Dir)
 	if file == "" && !onlyCluster {
 		planned, seen := planTargets(ctx, ws, extraReads{hidesFindings: true})
-		p := planned.Plan
+		p = planned.Plan
 		if p.Errored {
 			ws.Options.Reporter.GroupedDiagnostics(ws.Loaded, p.Diagnostics)
 		}

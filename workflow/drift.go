@@ -23,8 +23,8 @@ func Drift(ctx context.Context, o Options) (r *drift.Report, compared bool) {
 	p := planned.Plan
 	declared := ws.Loaded.Desired
 	if seen.snapshot != nil {
-		// Some requirements, such as fewer partitions, cause errors that would hide a topic's other differences.
-		// So plan again without them. If there are none, Comparable returns the same pointer.
+		// Declaring 6 partitions for a topic that has 12 is an error, which would hide the topic's other differences.
+		// So plan again without such declarations. If there are none, Comparable returns the same pointer.
 		relaxed := drift.Comparable(declared, seen.snapshot)
 		if relaxed != declared {
 			p = seen.plan(ctx, relaxed, plans.Scope{}).Plan
@@ -53,7 +53,8 @@ func Drift(ctx context.Context, o Options) (r *drift.Report, compared bool) {
 	} else if unfinished != nil && canResume(declared, unfinished, seen.snapshot) {
 		r.SuggestResume(unfinished)
 	}
-	if unfinished != nil && len(ws.Journal.LastRead().Settings) > 0 {
+	hasLeftTemporarySettings := unfinished != nil && len(ws.Journal.LastRead().Settings) > 0 // Such as throttles.
+	if hasLeftTemporarySettings {
 		r.FinishApply = ws.Journal.LastRead().NextCommand(seen.snapshot)
 	}
 	return r, true

@@ -11,8 +11,8 @@ import (
 	"ballast/state/kafka"
 )
 
-// factReader reads the costly facts that plans need, and adds them to the snapshot of a live cluster. A
-// command can make many plans, but the reader requests each fact only once, even if the read fails.
+// factReader adds the facts that are costly to read to the snapshot of a live cluster: ACLs, traffic rates and consumer
+// groups. A command can make many plans, but the reader requests each fact only once, even if the read fails.
 type factReader struct {
 	client *kafka.Client
 	// traffic is nil if the command has its rates already, or must not measure them.
@@ -47,7 +47,7 @@ func (r *factReader) add(ctx context.Context, snap *state.Snapshot, needs findin
 		hasRead = true
 	}
 	lacksFacts := func(t state.Topic) bool { return r.lacks(t.Name, needs.Of(t.Name)) }
-	// The reads cover all topics of a snapshot, so they get one with only the topics that lack facts.
+	// r.read reads every topic of the snapshot that it gets. So give it a copy with only the topics that lack facts.
 	part := &state.Snapshot{
 		Brokers:       snap.Brokers,
 		TakenAt:       snap.TakenAt,

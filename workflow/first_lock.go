@@ -15,9 +15,10 @@ import (
 // offsetsTopic is the topic in which Kafka stores consumer groups.
 const offsetsTopic = "__consumer_offsets"
 
-// includeOffsetsTopic takes the lock early if that may create offsetsTopic during a drain. If a draining broker gets
-// replicas of it, the method replaces the plan. The new plan is shown, checked and confirmed like the first one. A plan
-// with an expected digest stays as it is. The snapshot is the one that the first plan was made from.
+// includeOffsetsTopic makes a drain cover offsetsTopic, if taking the lock may create that topic. It takes the lock
+// early, and plans again if a draining broker has then got replicas of the topic. The new plan is shown, checked and
+// confirmed like the first one. With -expect-digest, the plan is never replaced.
+// The argument before is the snapshot that the first plan was made from.
 func (r *applyRun) includeOffsetsTopic(ctx context.Context, before *state.Snapshot) error {
 	drains := slices.ContainsFunc(r.Plan.Brokers, func(b plans.Broker) bool { return b.Drains })
 	isJournalInKafka := r.ws.topicLog != nil

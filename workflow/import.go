@@ -53,7 +53,7 @@ func Import(ctx context.Context, from Options, o importer.Options, written func(
 	if err := ws.checkImportedID(snap); err != nil {
 		return nil, err
 	}
-	inputs := ws.Options.Config
+	configOptions := ws.Options.Config
 	var whyHosted string
 	if isNew {
 		if whyHosted, err = ws.whyHosted(ctx, snap); err != nil {
@@ -62,7 +62,7 @@ func Import(ctx context.Context, from Options, o importer.Options, written func(
 		isHosted := whyHosted != ""
 		o.NewCluster = ws.newClusterBlock(snap.ClusterID, isHosted)
 		o.LocalJournal = !ws.canKeepJournal(ctx, o.NewCluster)
-		inputs.Cluster = o.NewCluster.Name
+		configOptions.Cluster = o.NewCluster.Name
 	} else if !o.Update {
 		o.ClusterID = snap.ClusterID // The importer adds it to the existing cluster block, if that has no id.
 	}
@@ -70,7 +70,7 @@ func Import(ctx context.Context, from Options, o importer.Options, written func(
 	if err := ws.checkUnreadForImport(ctx, block.EffectiveSnapshot(snap)); err != nil {
 		return nil, err
 	}
-	r, err := importer.Import(ws.Options.Dir, inputs, snap, o)
+	r, err := importer.Import(ws.Options.Dir, configOptions, snap, o)
 	if err != nil {
 		return nil, err
 	}
@@ -92,13 +92,13 @@ func Import(ctx context.Context, from Options, o importer.Options, written func(
 	isFromLiveCluster := ws.Client != nil
 	result := &Imported{Result: r, SavedConnection: isNew && isFromLiveCluster}
 	if isNew && len(r.Loaded.Clusters) > 1 {
-		result.AddedCluster = inputs.Cluster
+		result.AddedCluster = configOptions.Cluster
 	}
 	return result, nil
 }
 
-// warnOfFragileTopics warns of the topics in the written files that refuse writes if one broker is down. The check of
-// the files cannot find those that inherit their min ISR from the brokers.
+// warnOfFragileTopics warns of the topics in the written files that refuse writes if one broker is down.
+// r.Diagnostics already has some of these warnings, but misses the topics that inherit their min ISR from the brokers.
 func (ws *workspace) warnOfFragileTopics(r importer.Result, snap *state.Snapshot) {
 	if len(r.Files) == 0 {
 		return
@@ -181,6 +181,7 @@ func (ws *workspace) loadForImport(update bool) (isNew bool, err error) {
 			return false, err
 		}
 		if declaresSomething(ws.Loaded.Desired) {
+			// Without -cluster, this is no error: the import extends the files, and adds no cluster block.
 			return false, refuseLabelWithoutBlock(name)
 		}
 		if !flagsGiveSource {
@@ -274,8 +275,8 @@ func (ws *workspace) readLiveForImport(ctx context.Context, isNew bool) (*state.
 	return temporary.WithoutHolds(snap, recorded.SortedSettings()), nil
 }
 
-// readWithAccessAndValues reads the cluster with its ACLs and all kinds of plain values. It fails if the cluster has
-// no controller.
+// readWithAccessAndValues reads the cluster with its ACLs and all state.ValueKinds, such as quotas. It fails if the
+// cluster has no controller.
 func (ws *workspace) readWithAccessAndValues(ctx context.Context) (*state.Snapshot, error) {
 	snap, err := ws.Client.Snapshot(ctx)
 	if err != nil {
@@ -306,7 +307,7 @@ func (ws *workspace) newClusterBlock(id string, hosted bool) *config.Cluster {
 }
 
 // whyHosted returns the reason to believe that the cluster places replicas itself, as hosted services do, or
-// "". It counts only refusals that are specific to the service, and not a missing right to move replicas.
+// "". A principal that only lacks the right to move replicas is no such reason.
 func (ws *workspace) whyHosted(ctx context.Context, snap *state.Snapshot) (string, error) {
 	moves, _ := snap.FindUnread(state.PartReassignments, "")
 	switch {

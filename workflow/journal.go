@@ -96,7 +96,7 @@ func (ws *workspace) declaredMinISR() journal.DeclaredMinISR {
 		d := ws.Loaded.Desired
 		t := d.Topic(topic)
 		if t == nil && !d.Mentions(topic) {
-			t, _ = d.UndeclaredRules(topic)
+			t, _ = d.UndeclaredRules(topic) // A defaults block can set the min ISR of an undeclared topic.
 		}
 		if t == nil {
 			return state.ConfigValue{}, false
@@ -149,13 +149,13 @@ func brokersDeclaredDead(d *config.Desired) (ids []state.BrokerID) {
 // siteOf returns the function that finds the site of a rack. A saved plan can be applied without its
 // configuration, so the function first looks at the sites of the plan's brokers. p can be nil.
 func siteOf(d *config.Desired, p *plans.Plan) func(rack string) string {
-	planned := map[string]string{}
+	plannedSiteByRack := map[string]string{}
 	if p != nil {
 		for _, b := range p.Brokers {
-			planned[b.Rack] = b.Site
+			plannedSiteByRack[b.Rack] = b.Site
 		}
 	}
-	return func(rack string) string { return cmp.Or(planned[rack], d.Sites.Of(rack)) }
+	return func(rack string) string { return cmp.Or(plannedSiteByRack[rack], d.Sites.Of(rack)) }
 }
 
 // adviseOnJournal adds advice to the error of a journal topic that is unavailable. It never suggests a full apply,

@@ -29,15 +29,15 @@ func (ws *workspace) load() {
 	if isPartial {
 		o.Blocks = append([]string{"broker", "ignore_warning"}, o.Blocks...)
 	}
-	ws.setLoaded(load(ws.Options.Dir, o))
+	ws.setLoaded(loadDir(ws.Options.Dir, o))
 	if isPartial && diag.HasErrors(ws.Loaded.Diagnostics) {
-		ws.setLoaded(load(ws.Options.Dir, ws.Options.Config))
+		ws.setLoaded(loadDir(ws.Options.Dir, ws.Options.Config))
 	}
 }
 
-// load is like config.Load, but fills in Options.Submodules from git when it loads all blocks. It refuses a
+// loadDir is like config.Load, but fills in Options.Submodules from git when it loads all blocks. It refuses a
 // team's folder.
-func load(dir string, o config.Options) *config.Loaded {
+func loadDir(dir string, o config.Options) *config.Loaded {
 	if err := refuseTeamFolder(dir); err != nil {
 		return &config.Loaded{Diagnostics: []diag.Diagnostic{diag.FromError(err, "")}}
 	}
@@ -60,7 +60,7 @@ func (ws *workspace) declarations() *config.Desired {
 	if isPartial && ws.declared == nil {
 		whole := ws.Options.Config
 		whole.Blocks = nil
-		ws.declared = load(ws.Options.Dir, whole).Desired
+		ws.declared = loadDir(ws.Options.Dir, whole).Desired
 	}
 	return cmp.Or(ws.declared, ws.Loaded.Desired, &config.Desired{})
 }

@@ -36,6 +36,7 @@ func (r *applyRun) applyMerge(ctx context.Context) (Applied, error) {
 	if err := r.useNewPlan(planned, notes); err != nil {
 		return Applied{}, err
 	}
+	// m is not nil from here on: if planMerge has made no plan, useNewPlan has failed.
 	if err := m.saveCursor(ctx); err != nil {
 		return Applied{}, err
 	}
@@ -68,7 +69,8 @@ func (r *applyRun) lock(ctx context.Context, commit string) (*journal.State, err
 	isJournalInKafka := r.ws.topicLog != nil
 	isFirstLock := err == nil && isJournalInKafka && recorded.Last.At.IsZero()
 	if isFirstLock {
-		// Taking the lock may have created the offsets topic. The plan of a drain must include that topic's replicas.
+		// Taking the lock may have created the offsets topic. Wait until all brokers show it, so that the plan of a drain
+		// includes its replicas.
 		r.ws.Client.AwaitAgreement(ctx, []string{offsetsTopic})
 	}
 	return recorded, err
@@ -101,6 +103,7 @@ type mergeRun struct {
 	// isIdle means that the run has nothing to do. It then reads only the metadata.
 	isIdle bool
 	// isPostponementReported is true if the run has postponed changes, and earlier jobs have reported all of them.
+	// These changes then do not fail this job.
 	isPostponementReported bool
 }
 
@@ -119,7 +122,7 @@ func planMerge(ctx context.Context, ws *workspace, o mergeOptions) (Planned, *me
 		return Planned{Plan: planner.Errored(options, []diag.Diagnostic{diag.FromError(advice, "head_unreadable")})}, nil
 	}
 	m := &mergeRun{ws: ws, options: o, history: h}
-	base, seen, err := m.observe(ctx, options)
+	base, seen, err := m.lockAndObserve(ctx, options)
 	if err != nil {
 		return Planned{Plan: unreadablePlan(options, err)}, nil
 	}
@@ -131,8 +134,8 @@ func planMerge(ctx context.Context, ws *workspace, o mergeOptions) (Planned, *me
 	return seen.result(Planned{Plan: p}), m
 }
 
-// observe takes the lock, and reads the base configurations and as much of the cluster as the merge needs.
-func (m *mergeRun) observe(
+// lockAndObserve takes the lock, and reads the base configurations and as much of the cluster as the merge needs.
+func (m *mergeRun) lockAndObserve(
 	ctx context.Context, options planner.Options,
 ) (base merge.Versions, seen observation, err error) {
 	if err := m.ws.openForPlan(ctx); err != nil {
@@ -154,6 +157,7 @@ func (m *mergeRun) observe(
 	}
 	extra := extraReads{acls: base.HasPrincipals(), values: base.ValueKinds()}
 	if len(m.cursor.Open) > 0 || m.skipped.HasChanges() {
+		// These changes can concern ACLs or values that neither the base nor the head declares, so read all of them.
 		extra.acls = true
 		extra.values = state.ValueKinds
 	}
@@ -175,8 +179,8 @@ func (m *mergeRun) metadataIfIdle(ctx context.Context, base merge.Versions) *sta
 	if m.options.Since != "" {
 		return nil // A run with -since lists all drift.
 	}
-	// Compare without the cluster first, which finds most changes and saves the read. Only a change of the rules for
-	// undeclared topics needs the names of the live topics.
+	// Compare with an empty snapshot first, which finds most changes without reading the metadata. The second
+	// comparison finds changed rules for undeclared topics, which needs the names of the live topics.
 	if merge.HasChanges(base, m.history.Latest, &state.Snapshot{}) {
 		return nil
 	}
@@ -260,11 +264,11 @@ func blocksForMetadata(d *config.Desired) config.Desired {
 	}
 }
 
-// withRefusal adds an error to a plan that apply would refuse, such as for a missing right. The changes that
-// cause the refusal then stay pending, instead of stopping every later merge.
+// withRefusal adds an error to a plan that apply would refuse, such as for a missing right. Package merge then leaves
+// the refused changes pending, so they do not stop every later merge.
 func withRefusal(ctx context.Context, ws *workspace, snap *state.Snapshot, p *plans.Plan) *plans.Plan {
 	if !p.Errored {
-		refusal := refusalByCluster(ctx, ws, snap, p)
+		refusal := refusalByApply(ctx, ws, snap, p)
 		for i := range refusal {
 			refusal[i].Code = plans.RefusedByKafka
 		}
@@ -314,6 +318,7 @@ func (m *mergeRun) recordResult(ctx context.Context, result apply.Result, refusa
 	case refusal != nil:
 		cursor = merge.Stopped(cursor, diag.FromError(refusal, "").Summary)
 	case result.Finished:
+		// Close the applied changes, and then reopen those that have failed the run's final check.
 		cursor = merge.Reopen(merge.Done(cursor), m.decision.Cursor.Open, result.Remainder)
 	case result.OnlyPostponed:
 		cursor, m.isPostponementReported = merge.Postponed(cursor, result.Deferred)
@@ -341,7 +346,7 @@ func (r *applyRun) recordResumedMerge(ctx context.Context, result apply.Result) 
 // unappliedError returns an error that lists the changes of this merge that were not applied, or nil if the
 // run is complete.
 func (m *mergeRun) unappliedError(result apply.Result) error {
-	own := m.Notes.Own()
+	own := m.Notes.Own() // Any such note fails the run.
 	if len(own) == 0 && (result.Finished || m.isPostponementReported) {
 		return nil
 	}

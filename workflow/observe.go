@@ -24,7 +24,8 @@ import (
 type observation struct {
 	snapshot *state.Snapshot
 	options  planner.Options
-	// live is the snapshot as the cluster returned it, or nil if it comes from a file.
+	// live is the cluster exactly as it was read, or nil with a snapshot file. In contrast, snapshot is adjusted for
+	// planning: for example, it has the original value of a min ISR that an apply has temporarily lowered.
 	live *state.Snapshot
 	// client is nil if the snapshot comes from a file.
 	client *kafka.Client
@@ -53,13 +54,13 @@ type savedSnapshot struct {
 // concurrently, because each takes about as long as the other for thousands of topics.
 func (ws *workspace) loadForPlan() planner.Options { return ws.loadWithSnapshot(ws.load) }
 
-// loadWithSnapshot is like loadForPlan, but leaves it to the given function to set ws.Loaded.
-func (ws *workspace) loadWithSnapshot(load func()) planner.Options {
+// loadWithSnapshot is like loadForPlan, but calls loadConfig instead of ws.load. loadConfig must set ws.Loaded.
+func (ws *workspace) loadWithSnapshot(loadConfig func()) planner.Options {
 	var reading sync.WaitGroup
 	if file := ws.Options.Snapshot; file != "" {
 		reading.Go(func() { ws.saved.snapshot, ws.saved.warnings, ws.saved.err = files.ReadSnapshot(file) })
 	}
-	load()
+	loadConfig()
 	reading.Wait()
 	options := planner.Options{
 		Tool:              ws.Options.Tool,
@@ -126,8 +127,8 @@ func (seen *observation) readSaved(ws *workspace) error {
 	return nil
 }
 
-// readLive connects to the cluster and reads it. If an apply has temporarily lowered a min ISR, the snapshot
-// has the original value, because otherwise a new plan would restore that value too early.
+// readLive connects to the cluster and reads it. If an apply has temporarily lowered a min ISR, seen.snapshot
+// has the original value. Otherwise a new plan would see the low value as drift, and raise it too early.
 func (seen *observation) readLive(ctx context.Context, ws *workspace, t *trafficMeter, extra extraReads) error {
 	if err := ws.openForPlan(ctx); err != nil {
 		return err

@@ -64,7 +64,7 @@ func planToApply(ctx context.Context, ws *workspace) Planned {
 		if errs := asDiagnostics(apply.CheckPlan(p)); len(errs) > 0 {
 			return errs
 		}
-		return refusalByCluster(ctx, ws, seen.snapshot, p)
+		return refusalByApply(ctx, ws, seen.snapshot, p)
 	}
 	return seen.result(leaveOutTeams(ctx, seen, whole, errorsOrRefusals))
 }
@@ -82,7 +82,7 @@ func (planned Planned) Explain(topic string, partition int32) (*planner.Explanat
 	if err != nil {
 		return nil, err
 	}
-	// If the topic's team is left out, the planner has not seen the team's errors.
+	// If the plan has left out the topic's team, add that team's errors. planner.Explain has not seen them.
 	team := plans.TeamAddress(planned.desired.TeamOf(topic))
 	leavesOutTeam := func(d diag.Diagnostic) bool { return d.LeftOut == string(team) }
 	e.Failed = append(e.Failed, lists.Filter(planned.Plan.Diagnostics, leavesOutTeam)...)
@@ -114,8 +114,8 @@ func unreadablePlan(options planner.Options, err error) *plans.Plan {
 	return planner.Errored(options, []diag.Diagnostic{diag.FromError(err, "cluster_unreadable")})
 }
 
-// plan calls the planner with the observed state. If the edits need more facts, it reads them and plans
-// again. It lets the brokers validate the result. If they would refuse some changes, it plans again, and the
+// plan calls the planner with the observed state. If the plan's findings need ACLs, rates or groups, it reads them and
+// plans again. It lets the brokers validate the result. If they would refuse some changes, it plans again, and the
 // new plan reports the refusals as errors.
 func (seen observation) plan(ctx context.Context, d *config.Desired, scope plans.Scope) Planned {
 	options := seen.options
@@ -131,8 +131,8 @@ func (seen observation) plan(ctx context.Context, d *config.Desired, scope plans
 		}
 	}
 	refused, validationErr := seen.refusalsOf(ctx, p)
-	// Some hosted clusters set topic configs that cannot be removed. Once the snapshot lists them, the plan
-	// keeps them.
+	// Some hosted clusters set topic configs themselves, and refuse to remove them. That may have caused the refusals.
+	// So mark these configs in the snapshot and plan again. The new plan does not try to remove them.
 	if len(refused) > 0 {
 		hasFixedOverrides := seen.client.AddFixedOverrides(ctx, seen.snapshot)
 		if hasFixedOverrides {

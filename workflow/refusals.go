@@ -36,7 +36,7 @@ func (seen observation) refusalsOf(ctx context.Context, p *plans.Plan) (_ map[st
 		return errors.Is(err, kerr.InvalidReplicaAssignment) && isRefusalTemporary(seen.snapshot, p.ChangeOf(topic))
 	})
 	// A second trial without replica assignments shows whether the cluster only refuses the choice of brokers.
-	// On a hosted cluster, the first trial had no assignments either.
+	// A hosted cluster needs no second trial, because its first one already had no assignments.
 	onlyAssignmentRefused := map[string]bool{}
 	if len(refusals) > 0 && !p.Hosted() {
 		stillRefused, err := seen.client.Refusals(ctx, trialWithoutAssignments(p))
@@ -135,8 +135,9 @@ func newReplicaLists(change *plans.Change) (lists [][]state.BrokerID) {
 	return lists
 }
 
-// isRefusalTemporary reports whether Kafka will accept the replica lists of new partitions later. Kafka refuses a list
-// while one of its brokers is down or cordoned, or while its length differs from that of partition 0.
+// isRefusalTemporary reports whether Kafka refuses the replica lists of new partitions for a reason that can pass.
+// Kafka refuses a list while one of its brokers is down or cordoned. It also refuses a list that is longer or shorter
+// than that of partition 0, for example until a change of the replication factor is done.
 func isRefusalTemporary(snap *state.Snapshot, change *plans.Change) bool {
 	first := snap.Partition(state.TopicPartition{Topic: change.Topic, Partition: 0})
 	refusesReplicas := func(id state.BrokerID) bool {
@@ -149,9 +150,9 @@ func isRefusalTemporary(snap *state.Snapshot, change *plans.Change) bool {
 	})
 }
 
-// refusalByCluster returns the reason why apply would refuse a plan on this cluster, such as a missing right.
+// refusalByApply returns the reason why apply would refuse a plan on this cluster, such as a missing right.
 // It returns nil if there is none.
-func refusalByCluster(ctx context.Context, ws *workspace, snap *state.Snapshot, p *plans.Plan) []diag.Diagnostic {
+func refusalByApply(ctx context.Context, ws *workspace, snap *state.Snapshot, p *plans.Plan) []diag.Diagnostic {
 	if p.Empty() {
 		return nil
 	}
@@ -159,8 +160,8 @@ func refusalByCluster(ctx context.Context, ws *workspace, snap *state.Snapshot, 
 	return asDiagnostics(apply.CheckCluster(ctx, o, snap))
 }
 
-// asDiagnostics converts an apply.Refusal into a plan's diagnostic, and returns nil for any other error. The
-// refusal says that nothing was written. The diagnostic does not, since other parts of the plan can still be applied.
+// asDiagnostics converts an apply.Refusal into a plan's diagnostic, and returns nil for any other error. The diagnostic
+// omits the refusal's remark that nothing was written, since other parts of the plan can still be applied.
 func asDiagnostics(err error) []diag.Diagnostic {
 	refusal, ok := errors.AsType[*apply.Refusal](err)
 	if !ok {

@@ -47,8 +47,10 @@ type review struct {
 	ws      *workspace
 	history *git.History
 	options planner.Options
-	// request has the versions to compare. Target is the commit of the base branch, and can have errors. Base is
-	// what Head is compared with: Target, with the last applied commits standing in for its unusable parts.
+	// request has the versions of the configuration:
+	//   - Head is the pull request's version.
+	//   - Target is the base branch's version, which can have errors.
+	//   - Base is what Head is compared with. It is Target, but parts with errors come from the last applied commits.
 	request merge.PullRequest
 	// readErr is the first failure of request.Read. Package merge reads the last applied commits on demand, and
 	// continues without them after a failure. The review is then invalid.
@@ -114,7 +116,7 @@ func (r *review) plan(ctx context.Context, base string) (Planned, error) {
 	if err != nil {
 		return r.planAfterFailedRead(ctx, err)
 	}
-	isBehind := false
+	isBehind := false // True if the base branch has merges that are not applied to the cluster yet.
 	if len(lastApplied) > 0 {
 		if isBehind, err = r.history.Precedes(ctx, lastApplied[0].Commit, commit); err != nil {
 			return Planned{}, err
@@ -128,7 +130,7 @@ func (r *review) plan(ctx context.Context, base string) (Planned, error) {
 }
 
 // planWith reviews the pull request against an observed cluster. If the cluster is behind the base, planWith
-// first applies the missing merges to the observation.
+// first simulates the missing merges, and replaces seen.snapshot with the result.
 func (r *review) planWith(ctx context.Context, seen *observation, isBehind bool) *plans.Plan {
 	observed := seen.snapshot
 	planFromObserved := func(d *config.Desired, scope plans.Scope) *plans.Plan {
@@ -144,7 +146,8 @@ func (r *review) planWith(ctx context.Context, seen *observation, isBehind bool)
 	if caughtUp == observed { // There was nothing to catch up with.
 		return r.request.Review(planFromCaughtUp)
 	}
-	// Turn off the validation by the brokers. They would refuse requests that build on changes which they lack.
+	// Without a client, the brokers do not validate the plan. They would refuse requests that depend on the simulated
+	// merges, such as a config change of a topic that does not exist yet.
 	seen.client = nil
 	return r.request.ReviewAfterJob(caughtUp, planFromCaughtUp, planFromObserved)
 }
@@ -185,7 +188,8 @@ func (r *review) isSnapshotUnusable() bool {
 var errOtherCluster = errors.New("the snapshot has another cluster id")
 
 // checkClusterID warns if the pull request points a cluster block at another cluster, such as a rebuilt one. It
-// discards a snapshot that has another id, since no job can take a new snapshot until the cluster block is right.
+// discards a snapshot that has another id, so that the review can go on without one. Failing would block the fix:
+// no job can take a new snapshot until the corrected cluster block is merged.
 func (r *review) checkClusterID(baseCommit string) {
 	base, snap, head := r.request.Target, r.ws.saved.snapshot, r.ws.Loaded.Desired
 	declared := head.Identity()
@@ -259,8 +263,8 @@ func (r *review) addsConfiguration(ctx context.Context) bool {
 // changesNothing reports whether a pull request is known to change nothing but cluster blocks. Those do not count, so
 // that a pull request can correct the address of an unreachable cluster.
 //
-// It compares the declarations instead of the review's changed keys. Without the live topics, a changed rule for
-// undeclared topics would have no key.
+// It compares the declarations, because the review's list of changed settings is incomplete without the cluster.
+// A changed rule for undeclared topics appears in that list only through the live topics that it matches.
 func (r *review) changesNothing(p *plans.Plan) bool {
 	base := r.request.Target.Desired
 	if base == nil || !base.DeclaresSameAs(r.request.Head.Desired) {
@@ -286,8 +290,8 @@ func (r *review) lastApplied(ctx context.Context) ([]state.AppliedCommit, error)
 			return nil, diag.WithCode("snapshot_unreadable", r.ws.saved.err)
 		}
 		snap, base := r.ws.saved.snapshot, r.request.Target
-		addsConfiguration := base.Desired != nil && base.IsEmpty()
-		if addsConfiguration && snap.ClusterName != r.ws.Loaded.Desired.Cluster.Name {
+		isBaseEmpty := base.Desired != nil && base.IsEmpty()
+		if isBaseEmpty && snap.ClusterName != r.ws.Loaded.Desired.Cluster.Name {
 			// The snapshot was taken for a different configuration of the same Kafka cluster, so its last applied
 			// commits do not apply here.
 			return nil, nil

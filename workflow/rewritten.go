@@ -27,7 +27,8 @@ func (m *mergeRun) continueInOtherHistory(ctx context.Context, c journal.Cursor,
 	isOtherRepository := c.FirstCommit != "" && !hasFirstCommit
 	isSameRepoAndDir := !isOtherRepository && c.Dir == h.Dir
 	if m.options.Since != "" {
-		// In another repository or directory, only a commit with the same files shows that the cursor belongs here.
+		// In the same repository and directory, any -since is accepted. Elsewhere, the cursor may belong to another
+		// configuration, so the commit of -since must have the files that were applied last.
 		moved, hasSameFiles, err := m.moveCursor(ctx, c)
 		if err != nil || hasSameFiles || isSameRepoAndDir {
 			return moved, err
@@ -43,12 +44,12 @@ func (m *mergeRun) continueInOtherHistory(ctx context.Context, c journal.Cursor,
 			why, advice)
 	}
 	// sameFiles is the commit in the head's history that has the files that were applied last, or "".
-	sameFiles := byTree[c.Trees[c.Commit]]
+	sameFiles := byTree[c.Trees[c.Commit]] // c.Trees maps a commit to its tree id, and byTree maps the id back.
 	lastShared, err := m.lastSharedCommit(ctx, c)
 	if err != nil {
 		return c, err
 	}
-	isOldJob := lastShared == h.Head
+	isOldJob := lastShared == h.Head // The head is an applied commit, or an ancestor of one.
 	// sameFiles must not be older than lastShared. Suppose that jobs have applied A, B and a revert of B, and a force
 	// push then drops the revert. A has the files that were applied last, but continuing from A would apply B again.
 	wouldRepeatMerges, err := h.Precedes(ctx, sameFiles, lastShared)
@@ -113,7 +114,8 @@ func (m *mergeRun) moveCursor(ctx context.Context, c journal.Cursor) (_ journal.
 	}
 	hasSameFiles = byTree[c.Trees[c.Commit]] == since
 	if hasSameFiles {
-		// c.Commit is kept, so it ends up in c.Earlier. A job in the old repository then sees that it is behind.
+		// Do not replace c.Commit: it must get into c.Earlier when this run records its own commit. A job in the old
+		// repository then sees that it is behind.
 		c.Dir = m.history.Dir
 		c.FirstCommit = "" // lockCursor fills in the first commit of this repository.
 	}

@@ -60,8 +60,8 @@ func (ws *workspace) readPauseAndLock(ctx context.Context) {
 	}
 }
 
-// fitToJournal changes the command of a repair so that it works despite an unavailable journal, a held lock
-// or a pause. Other remedies get a note that says what to wait for.
+// fitToJournal adapts a remedy to an unavailable journal, a held lock or a pause. A remedy that rebuilds lost replicas
+// (r.Repairs) is urgent, so it gets a command that works anyway. Other remedies get a note that says what to wait for.
 func (ws *workspace) fitToJournal(r diag.Remedy) diag.Remedy {
 	name := r.Command.Name()
 	waitsForLock := slices.Contains([]string{"apply", "elect", "throttle", "unpause"}, name)
@@ -116,7 +116,8 @@ func (ws *workspace) lastUnfinishedPlan() *plans.Plan {
 	return p
 }
 
-// unfinishedPlanDrains reports whether the unfinished apply empties all of the brokers with the given addresses.
+// unfinishedPlanDrains reports whether the unfinished apply empties all of the given brokers. Each is named by its
+// plans.Address, as in -target.
 func (ws *workspace) unfinishedPlanDrains(brokers []string) bool {
 	p := ws.lastUnfinishedPlan()
 	if p == nil {

@@ -21,7 +21,8 @@ import (
 type objectionsFunc func(*plans.Plan) []diag.Diagnostic
 
 // leaveOutTeams returns a plan without the teams that have errors. The new plan still lists those errors. It
-// returns the whole plan if an error belongs to no team, or if the other teams have no changes.
+// returns the whole plan if an error belongs to no team, or if the other teams have no changes. If the new plan
+// would revoke an ACL too early, it also returns the whole plan, with an added error: see earlyRevocations.
 func leaveOutTeams(ctx context.Context, seen observation, whole Planned, objections objectionsFunc) Planned {
 	if seen.snapshot == nil || len(whole.desired.Teams) == 0 {
 		return whole
@@ -86,6 +87,7 @@ func (s *teamFilter) separate(ctx context.Context, p *plans.Plan) (rest Planned,
 		}
 		s.errors = append(s.errors, blamed...)
 		s.leftOut = lists.SortedUnique(lists.Map(s.errors, s.teamOf))
+		// The planner also reports the errors from loading the files. Drop those of the teams that are left out.
 		options := &s.seen.options
 		options.ConfigDiagnostics = lists.Filter(options.ConfigDiagnostics, func(d diag.Diagnostic) bool {
 			return !slices.Contains(s.leftOut, s.teamOf(d))

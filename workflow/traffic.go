@@ -47,7 +47,7 @@ type trafficMeter struct {
 	// isWanted selects the topics to read. If it is nil, all are read.
 	isWanted func(*state.Topic) bool
 
-	// dayRates is the last snapshot for which the mean rates of the last day were measured. It serves as a cache.
+	// dayRates caches the mean rates of the last day. It is the latest snapshot for which all of them were measured.
 	dayRates *state.Snapshot
 
 	// earlier is the reading at the start of the window.

@@ -36,7 +36,8 @@ func readSkipped(ctx context.Context, h *git.History, j *journal.Journal, base m
 		return state.AppliedCommit{Commit: m.Commit, Dir: latestBase.Dir}
 	})
 	read := func(commit, dir string, only config.Part) (v *merge.Version, err error) {
-		if configHasMoved := dir != h.Dir; configHasMoved {
+		// If the configuration has moved to another directory since the base, look up where this commit has it.
+		if dir != h.Dir {
 			if dir, err = h.Find(ctx, commit, dir); err != nil {
 				return nil, err
 			}
@@ -68,7 +69,8 @@ func (ws *workspace) assessOpenChanges(
 	ctx context.Context, cursor journal.Cursor, seen observation,
 ) ([]merge.Open, error) {
 	if len(cursor.Open) == 0 {
-		if apart, err := ws.checkoutApartFrom(ctx, cursor.Commit); apart == nil {
+		// Only later commits can have open changes now. A checkout at the last applied commit has none.
+		if checkout, err := ws.checkoutIfNotAt(ctx, cursor.Commit); checkout == nil {
 			return nil, err
 		}
 	}
@@ -99,7 +101,7 @@ func (ws *workspace) assessOpenChanges(
 	if seen.client != nil {
 		// The snapshot has only the kinds of values that the head declares. Read all kinds, because an open change can
 		// have removed the last block of a kind, such as the last quota.
-		m.Live.Unread = slices.Clone(m.Live.Unread)
+		m.Live.Unread = slices.Clone(m.Live.Unread) // AddValues can add to the list, which seen.snapshot shares.
 		if err := seen.client.AddValues(ctx, m.Live, state.ValueKinds); err != nil {
 			return nil, err
 		}
@@ -119,10 +121,10 @@ func (ws *workspace) assessOpenChanges(
 	return open, err
 }
 
-// checkoutApartFrom returns the checkout of the configuration, if it is at another commit than the last applied
+// checkoutIfNotAt returns the checkout of the configuration, if it is at another commit than the last applied
 // one. It returns nil otherwise, and also if no commit was applied or the configuration is not in git.
 // It fails if git cannot read the repository.
-func (ws *workspace) checkoutApartFrom(ctx context.Context, applied string) (*git.Checkout, error) {
+func (ws *workspace) checkoutIfNotAt(ctx context.Context, applied string) (*git.Checkout, error) {
 	if applied == "" {
 		return nil, nil
 	}
@@ -150,11 +152,12 @@ func (r *applyRun) checkCheckout(ctx context.Context, isAttended bool) error {
 		return nil
 	}
 	r.checkedCommit = cursor.Commit
-	checkout, why := r.ws.checkoutApartFrom(ctx, cursor.Commit)
+	// From here on, err means that the checkout lacks the commit, or that git cannot tell.
+	checkout, err := r.ws.checkoutIfNotAt(ctx, cursor.Commit)
 	if checkout != nil {
-		why = checkout.CheckAncestor(ctx, cursor.Commit)
+		err = checkout.CheckAncestor(ctx, cursor.Commit)
 	}
-	if why == nil {
+	if err == nil {
 		return nil
 	}
 	commit := phrase.Safe(fmt.Sprintf("%.12s", cursor.Commit))
@@ -170,9 +173,9 @@ func (r *applyRun) checkCheckout(ctx context.Context, isAttended bool) error {
 	case isShallow:
 		d.Summary = "This shallow clone may lack commit " + commit + ", which was applied last"
 		d.Detail += " --unshallow" // The detail ends in "git pull".
-	case !errors.Is(why, merge.ErrUnusableCommit): // git has failed.
+	case !errors.Is(err, merge.ErrUnusableCommit): // git has failed.
 		d.Summary = "Cannot check whether this checkout has commit " + commit + ", which was applied last"
-		d.Detail = "The plan can undo merged changes, such as a revocation. The cause: " + why.Error()
+		d.Detail = "The plan can undo merged changes, such as a revocation. The cause: " + err.Error()
 	}
 	if isAttended || isShallow || onlyBrokers {
 		r.ws.show(d)

@@ -37,13 +37,13 @@ func Validate(options Options) Validation {
 	if v.Team != "" {
 		o.Only.Team = func(t *config.Team) bool { return t.Name == v.Team }
 	}
-	v.Loaded = load(v.Dir, o)
+	v.Loaded = loadDir(v.Dir, o)
 	loads := []*config.Loaded{v.Loaded}
 	if o.Cluster == "" && len(v.Loaded.Clusters) > 1 {
 		loads = nil
 		for _, label := range v.Loaded.Clusters {
 			o.Cluster = label
-			loaded := load(v.Dir, o)
+			loaded := loadDir(v.Dir, o)
 			v.Loaded.AddFilesOf(loaded)
 			loads = append(loads, loaded)
 		}

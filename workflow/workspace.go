@@ -27,7 +27,7 @@ type workspace struct {
 	topicLog *kafka.Log
 	// isJournalDown is true if a journal in Kafka could not be written or locked when the cluster was last read.
 	isJournalDown bool
-	// declared caches the result of declarations.
+	// declared caches the whole configuration for the method declarations, if Loaded has only some blocks.
 	declared *config.Desired
 	// scope decides which errors in the configuration stop loadValid. Errors at addresses outside of it are
 	// ignored.
@@ -100,7 +100,7 @@ func (ws *workspace) connect(ctx context.Context) error {
 // dial connects to the cluster of the loaded configuration, or to that of a rehearsal.
 func (ws *workspace) dial(ctx context.Context) (err error) {
 	asksForRehearsal := ws.Options.Sandbox != ""
-	hasSandbox := ws.Options.Connect.Embedded
+	hasSandbox := ws.Options.Connect.Embedded // Only apply starts a sandbox, before it dials.
 	if asksForRehearsal && !hasSandbox {
 		return diag.Fail("Only apply can rehearse", "Leave out -sandbox. To read the same file, use -snapshot.")
 	}

@@ -87,8 +87,8 @@ func runApply(c *cli.Context) error {
 	}
 	result := applied.Result
 	reportErr := writeReport(c, applied.Plan, result, applied.Notes, applied.Unapplied)
-	isNewPlan := file == "" && !c.Bool("resume")
-	showedErrors := isNewPlan // showNewPlan has printed them.
+	// Without a PLAN_FILE or -resume, the plan is new, and showNewPlan has already printed its errors.
+	showedErrors := file == "" && !c.Bool("resume")
 	printErr := printResult(c, result, showedErrors)
 	code := printErrorsAfterWrites(c, applied.Exit, printErr, applied.Unrecorded, applied.Unapplied, reportErr)
 	if result.Exit == apply.ExitRefused { // No run has started, so there is no result to log.
@@ -133,7 +133,7 @@ func applyRequest(c *cli.Context, file string) workflow.ApplyRequest {
 
 // withoutUnusedEnvVars drops the values of environment variables that this kind of run does not use, such as
 // BALLAST_SINCE without -changed. Such a variable is not an error, because several commands share one environment.
-// An unused flag that is given on the command line stays in the request, so that the request is refused.
+// An unused flag that is given on the command line stays in the request, so that workflow.Apply refuses it.
 func withoutUnusedEnvVars(c *cli.Context, request workflow.ApplyRequest) workflow.ApplyRequest {
 	hasRehearsalFlag := given(c, "speed") || given(c, "link")
 	if c.String("sandbox") == "" && !hasRehearsalFlag {
@@ -163,7 +163,8 @@ func showNewPlan(c *cli.Context, p *plans.Plan, notes merge.Notes) error {
 // otherwise still show the success of an earlier run. The plan can be nil.
 func endRefused(c *cli.Context, p *plans.Plan, reason error) error {
 	printError(c.App, reason)
-	// ErrShown stands for errors that were printed earlier. The report does not have them, so it points to the log.
+	// ErrShown only says that the errors are shown above, which is useless in a report. If the reason has no message
+	// besides that, the report points to the log instead.
 	_, hasOwnMessage := errors.AsType[*diag.Failure](reason)
 	if errors.Is(reason, diag.ErrShown) && !hasOwnMessage {
 		reason = fail("Cannot read the configuration or the cluster", "The log of this run has the errors.")
@@ -233,8 +234,8 @@ func warnOfLocalJournal(c *cli.Context, next func(event.Event)) func(event.Event
 	}
 }
 
-// checkApplyFlags refuses flags that would have no effect. If their values come from the environment, they are
-// ignored instead.
+// checkApplyFlags refuses flags on the command line that would have no effect. It does not check environment
+// variables.
 func checkApplyFlags(c *cli.Context, file string) error {
 	switch {
 	case given(c, "bootstrap") && given(c, "sandbox"):

@@ -32,7 +32,7 @@ func reorderArgs(app *cli.App, args []string) []string {
 	if command == nil {
 		return args
 	}
-	programAndCommand := slices.Clip(args[:2])
+	programAndCommand := slices.Clip(args[:2]) // With Clip, append copies the slice instead of overwriting args.
 	ordered := programAndCommand
 	var arguments []string
 	for rest := args[2:]; len(rest) > 0; {
@@ -56,7 +56,7 @@ func reorderArgs(app *cli.App, args []string) []string {
 		valueIsNextWord := flag != nil && flag.TakesValue() && !hasValue
 		if valueIsNextWord {
 			if len(rest) == 0 {
-				// The library reports the missing value.
+				// End the line with this flag, so that the library reports the missing value.
 				return append(ordered, arg)
 			}
 			arg += "=" + rest[0]
@@ -94,7 +94,7 @@ func findFlag(command *cli.Command, name string) cli.DocGenerationFlag {
 // givenFlags yields the name and the value of each flag on the command line. For a flag without a value, it
 // yields "true".
 func givenFlags(c *cli.Context) iter.Seq2[string, string] {
-	appContext := c.Lineage()[1]
+	appContext := c.Lineage()[1] // The parent context has the unparsed words, beginning with the command.
 	afterCommand := appContext.Args().Tail()
 	return func(yield func(name, value string) bool) {
 		// reorderArgs has put all flags before "--", each as a single word.

@@ -62,7 +62,7 @@ func readBrokers(c *cli.Context) (*config.Loaded, *state.Snapshot, error) {
 		return config.Empty(), snap, err
 	case "snapshot":
 		if isDirGiven := c.NArg() > 0; isDirGiven && !files.HasConfiguration(pathArgument(c)) {
-			// Loading fails here, with an error that says what is wrong with the directory.
+			// The user named a directory without configuration files. Load it only to get the error that explains this.
 			return nil, nil, &diag.Failure{Diagnostic: config.Load(o.Dir, o.Config).Diagnostics[0]}
 		}
 	default:
@@ -88,6 +88,7 @@ func assumedBrokers(c *cli.Context) (*state.Snapshot, error) {
 	if err != nil {
 		return nil, err
 	}
+	// emptyCluster makes up a cluster id and disks for a sandbox. The calculation must not present them as facts.
 	snap.ClusterID = ""
 	for i := range snap.Brokers {
 		snap.Brokers[i].LogDirs = nil

@@ -56,8 +56,8 @@ func runCancel(c *cli.Context) error {
 		return err
 	}
 	printErr := render.CancelResult(c.App.Writer, result, textOptions(c))
-	cancelled, markErr := cluster.MarkCancelledChanges(context.WithoutCancel(c.Context))
-	listErr := render.CancelledChanges(c.App.ErrWriter, cancelled, textOptions(c))
+	cancelledChanges, markErr := cluster.MarkCancelledChanges(context.WithoutCancel(c.Context))
+	listErr := render.CancelledChanges(c.App.ErrWriter, cancelledChanges, textOptions(c))
 	cluster.WarnOfReturningLeaders(c.Context, result.Canceled)
 	result.Exit = printErrorsAfterWrites(c, result.Exit, printErr, markErr, listErr)
 	return exitWithResult(c, result.Exit, result)
@@ -68,7 +68,7 @@ func confirmCancel(c *cli.Context, cluster *workflow.Cluster) error {
 	if c.Bool("auto-approve") {
 		return nil
 	}
-	began := time.Now()
+	readBegan := time.Now()
 	moves, err := cluster.Client.Reassignments(c.Context)
 	// Go on if ballast lacks the right to list reassignments. apply.Cancel then cancels none of them, so only log
 	// dir moves need confirmation.
@@ -85,7 +85,7 @@ func confirmCancel(c *cli.Context, cluster *workflow.Cluster) error {
 	}
 	dirMoves := plans.LogDirMovesInFlight(snap)
 	if len(moves)+len(dirMoves) == 0 {
-		// Another run can still start moves before this command gets the lock.
+		// There is nothing to cancel yet. Ask anyway if another run could start moves before this command gets the lock.
 		mayBeLocked := holder != nil || holderErr != nil
 		waitsForLock := c.Duration("lock-timeout") > 0
 		if mayBeLocked || waitsForLock {
@@ -94,7 +94,7 @@ func confirmCancel(c *cli.Context, cluster *workflow.Cluster) error {
 		}
 		return nil
 	}
-	recorded, err := cluster.Journal.ReadAsOf(c.Context, began)
+	recorded, err := cluster.Journal.ReadAsOf(c.Context, readBegan)
 	if err != nil {
 		return fail("Cannot read the journal", "%v", err)
 	}

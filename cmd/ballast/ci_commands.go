@@ -22,7 +22,7 @@ type commandFilter struct {
 	mutex  sync.Mutex
 	// line says how much of "::" the line begins with.
 	line lineStart
-	// hashes counts consecutive "#" characters, up to 2. It stays at 2 while only lowercase letters follow.
+	// hashes counts the "#" characters of an unfinished marker. It is 1 after "#", and 2 after "##" or "##vso".
 	hashes int
 }
 
@@ -40,7 +40,7 @@ func (f *commandFilter) Write(text []byte) (int, error) {
 	f.mutex.Lock()
 	defer f.mutex.Unlock()
 	var escaped []byte
-	copied := 0
+	copied := 0 // text[:copied] has been added to escaped.
 	for i, c := range text {
 		if f.endsMarker(c) {
 			escaped = append(escaped, text[copied:i]...)

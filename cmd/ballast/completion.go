@@ -139,6 +139,7 @@ func candidates(app *cli.App, current string, before []string) []candidate {
 	case hasArgument:
 		return nil
 	case command.Name == "help":
+		// A name such as "apply" is both a command and a block. Offer it only once.
 		blocks := lists.Filter(sectionNames(), func(name string) bool { return app.Command(name) == nil })
 		return append(commands, plainCandidates("", blocks)...)
 	case command.Name == "completion":
@@ -163,9 +164,9 @@ func flagValues(command *cli.Command, flag, prefix string, before []string) []ca
 	return nil
 }
 
-// clusterLabels returns the cluster labels to offer for -cluster. It looks in the directories that the
-// command line names, then in the current directory, and then in its subfolders. The subfolders help because
-// people usually type DIR last.
+// clusterLabels returns the cluster labels to offer for -cluster. It first tries each word of the command line as a
+// directory. If that finds no label, it tries the current directory, and then its subfolders. The subfolders help
+// because people usually type DIR last.
 func clusterLabels(words []string) []string {
 	var subfolders []string
 	// An error only means fewer candidates.

@@ -53,12 +53,12 @@ func runElect(c *cli.Context) error {
 		return err
 	}
 	demoted := cluster.Demoted()
-	electable, err := confirmElections(c, cluster, snap, chosen, demoted)
-	if err != nil || electable == 0 {
+	electableCount, err := confirmElections(c, cluster, snap, chosen, demoted)
+	if err != nil || electableCount == 0 {
 		return err
 	}
-	isWanted := func(topic string, leader state.BrokerID) bool {
-		return chosen[topic] && !slices.Contains(demoted, leader)
+	isWanted := func(topic string, preferredLeader state.BrokerID) bool {
+		return chosen[topic] && !slices.Contains(demoted, preferredLeader)
 	}
 	result, err := runOn(c, cluster, eventOptions(c), func(ctx context.Context, env apply.Env) (apply.ElectResult, error) {
 		return apply.Elect(ctx, env, isWanted, cluster.Config.Apply.Elections)

@@ -167,8 +167,9 @@ func jsonFlag() cli.Flag {
 	f.Action = func(c *cli.Context, on bool) error {
 		format := c.String("format")
 		asksForOtherFormat := format != "" && format != formatJSON
-		oneWins := overrides(c, "json", "format") || overrides(c, "format", "json")
-		if on && asksForOtherFormat && !oneWins {
+		// If one flag is on the command line and the other comes from the environment, the command line wins.
+		commandLineDecides := overrides(c, "json", "format") || overrides(c, "format", "json")
+		if on && asksForOtherFormat && !commandLineDecides {
 			return fail("-json and -format "+strconv.Quote(format)+" cannot be used together", "Leave out one of them.")
 		}
 		return nil
@@ -235,8 +236,8 @@ var targetStart = strings.Join(lists.Map(plans.TargetPrefixes(), prefixPattern),
 // as in User:CN=app,OU=eu.
 var nextTarget = regexp.MustCompile(`[,\s]+(` + targetStart + `|$)`)
 
-// prefixPattern returns the regular expression for the start of one kind of address. A name follows a prefix with a
-// dot, such as "topic.". Any other prefix, such as "balance", must be a whole word.
+// prefixPattern returns the regular expression for the start of one kind of address. A prefix that ends in a dot,
+// such as "topic.", can have any text after it. Any other prefix, such as "balance", must be a whole word.
 func prefixPattern(prefix string) string {
 	if strings.HasSuffix(prefix, ".") {
 		return regexp.QuoteMeta(prefix)
@@ -249,13 +250,14 @@ func prefixPattern(prefix string) string {
 func targets(c *cli.Context) []string {
 	var all []string
 	for _, value := range c.StringSlice("target") {
-		onePerLine := nextTarget.ReplaceAllString(value, "\n$1")
-		for target := range strings.Lines(onePerLine) {
-			canNamePrincipal := strings.Contains(target, ":")
-			if canNamePrincipal { // Its commas and spaces can be part of the name.
-				all = append(all, strings.TrimSpace(target))
+		// Begin a new line at each known prefix: "topic.a, team.b" becomes "topic.a\nteam.b".
+		lines := nextTarget.ReplaceAllString(value, "\n$1")
+		for line := range strings.Lines(lines) {
+			canNamePrincipal := strings.Contains(line, ":")
+			if canNamePrincipal { // Keep the line whole, because its commas and spaces can be part of the name.
+				all = append(all, strings.TrimSpace(line))
 			} else {
-				all = append(all, splitList(target)...)
+				all = append(all, splitList(line)...)
 			}
 		}
 	}

@@ -76,6 +76,7 @@ func runHelp(c *cli.Context) error {
 func unknownHelpSubject(app *cli.App, name string) error {
 	commands := lists.Map(app.Commands, func(c *cli.Command) string { return c.Name })
 	guess := phrase.DidYouMeanAs("%q", name, slices.Concat(sectionNames(), commands, diag.WarningCodes()))
+	// A hint about a command comes first, then a hint about a block, and then the guess.
 	blockHintOrGuess := hintOr(habits.Name, name, guess)
 	hint := hintOr(habits.Command, name, blockHintOrGuess)
 	return fail("Unknown command or block "+phrase.Quote(name),
@@ -175,8 +176,8 @@ func printCommandHelp(w io.Writer, c *cli.Command, flags []cli.Flag) error {
 	})
 }
 
-// writeDescription wraps paragraphs. Indented lines below a heading form a list. Each item has a term, such as an
-// example, optionally followed by a tab and an explanation.
+// writeDescription wraps paragraphs. A paragraph can end with a list of indented lines. Each of them has a term, and
+// optionally a tab and an explanation, as in "Examples:\n  ballast elect prod\tall topics".
 func writeDescription(t *layout.Writer, text string) {
 	const maxTermWidth = 44 // If a list has a wider term, each explanation in that list gets its own line.
 	for paragraph := range strings.SplitSeq(text, "\n\n") {

@@ -37,27 +37,28 @@ func findSection(name string) (docs.Section, bool) {
 	return docs.Section{}, false
 }
 
-// showSection prints a section, and names the sections below it.
+// showSection prints a section, and names the sections of its inner blocks, such as "cluster.sasl" for "cluster".
+// For "language", it names all blocks.
 func showSection(c *cli.Context, section docs.Section) error {
 	blocks := sectionNames()[1:] // The first section is "language" itself.
-	below := lists.Filter(blocks, func(name string) bool {
+	related := lists.Filter(blocks, func(name string) bool {
 		return section.Name == "language" || strings.HasPrefix(name, section.Name+".")
 	})
 	text := section.Markdown
-	if len(below) > 0 {
-		text += "\n\nRelated blocks (see `ballast help NAME`): " + strings.Join(below, ", ")
+	if len(related) > 0 {
+		text += "\n\nRelated blocks (see `ballast help NAME`): " + strings.Join(related, ", ")
 	}
 	return render.Reference(c.App.Writer, "In *.hcl files: "+section.Name, text, helpOptions(c.App.Writer))
 }
 
 // showWarning explains the code of a warning, and how to turn it off.
 func showWarning(c *cli.Context, code string) error {
-	off := map[diag.Switch]string{
+	howToTurnOff := map[diag.Switch]string{
 		diag.Never:      "It cannot be turned off.",
 		diag.Everywhere: "To turn it off:\n```\nignore_warning \"" + code + "\" {}\n```",
 		diag.ByTopic: "To turn off this warning for some topics:\n" +
 			"```\nignore_warning \"" + code + "\" { topics = [\"NAME\"] }\n```",
 	}
-	text := docs.Warning(code) + "\n\n" + off[diag.Lookup(code).Off]
+	text := docs.Warning(code) + "\n\n" + howToTurnOff[diag.Lookup(code).Off]
 	return render.Reference(c.App.Writer, "Warning "+code, text, helpOptions(c.App.Writer))
 }

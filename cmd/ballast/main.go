@@ -18,7 +18,7 @@ import (
 func main() {
 	if os.Getenv("GOGC") == "" {
 		tuneGarbageCollection()
-		tunesGarbageCollection = true
+		mayChangeGCPercent = true
 	}
 	os.Exit(run(os.Args, os.Stdin, os.Stdout, os.Stderr))
 }
@@ -45,12 +45,12 @@ func tuneGarbageCollection() {
 	}, previousLimit)
 }
 
-// tunesGarbageCollection is false in tests, and if the user has set GOGC.
-var tunesGarbageCollection bool
+// mayChangeGCPercent is false in tests, and if the user has set GOGC.
+var mayChangeGCPercent bool
 
-// saveMemoryInLargeRun collects garbage more often if the plan is large. Such a run lasts for hours and mostly waits,
-// so memory matters more than speed. The returned event handler checks again at the start of the run, since a resumed
-// plan is read only then.
+// saveMemoryInLargeRun collects garbage more often if the heap is large, which indicates a large plan. Such a run lasts
+// for hours and mostly waits, so memory matters more than speed. The returned handler passes each event on to next. It
+// checks the heap again when the run starts, because a resumed plan is not in memory before then.
 func saveMemoryInLargeRun(next func(event.Event)) func(event.Event) {
 	const (
 		largeHeap = 250 << 20
@@ -59,7 +59,7 @@ func saveMemoryInLargeRun(next func(event.Event)) func(event.Event) {
 	check := func() {
 		var memory runtime.MemStats
 		runtime.ReadMemStats(&memory)
-		if tunesGarbageCollection && memory.HeapSys > largeHeap {
+		if mayChangeGCPercent && memory.HeapSys > largeHeap {
 			debug.SetGCPercent(percent)
 		}
 	}

@@ -79,7 +79,7 @@ func runPause(c *cli.Context) error {
 	}
 	// Release the lock now, so that an urgent run does not have to wait while WarnOfUnguardedDisks reads the disks.
 	closeErr := cluster.Journal.Close()
-	localJournal := ""
+	localJournal := "" // It stays empty if the journal is stored in the cluster.
 	if cluster.Config.Journal.Backend != config.KafkaJournal || c.String("local-journal") != "" {
 		localJournal = cluster.Journal.Name()
 	}
@@ -122,6 +122,7 @@ func runUnpause(c *cli.Context) error {
 	return exitWithResult(c, code, result)
 }
 
+// withStopTimeout makes a command wait up to stopTimeout for the lock, unless -lock-timeout gives a time above 0.
 func withStopTimeout(env apply.Env) apply.Env {
 	env.LockTimeout = cmp.Or(env.LockTimeout, stopTimeout)
 	return env

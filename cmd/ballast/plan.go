@@ -61,7 +61,8 @@ func runPlan(c *cli.Context) error {
 	o := optionsOf(c, pathArgument(c))
 	explains := c.String("explain") != ""
 	var planned workflow.Planned
-	if base := c.String("base"); base != "" && !explains { // -explain ignores BALLAST_BASE, and refuses -base.
+	// With -explain, a base can only come from BALLAST_BASE, and is ignored. checkExplain has refused the flag -base.
+	if base := c.String("base"); base != "" && !explains {
 		planned = workflow.Review(c.Context, o, base)
 	} else {
 		planned = workflow.Plan(c.Context, o)
@@ -107,7 +108,7 @@ func planExit(c *cli.Context, p *plans.Plan) error {
 	case !c.Bool("detailed-exitcode"):
 		return nil
 	case !p.Empty() || len(p.ReviewedKeys()) > 0 || p.LeavesLostReplicas():
-		// Even an empty plan counts if a pull request edits declarations, or if lost replicas cannot be rebuilt.
+		// An empty plan also exits with 2 if a pull request edits declarations, or if lost replicas cannot be rebuilt.
 		return exit(exitChanges)
 	case slices.ContainsFunc(p.Diagnostics, plans.HidesDifferences):
 		return fail("It is unknown whether there are changes",

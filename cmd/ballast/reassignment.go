@@ -73,7 +73,8 @@ func printPins(c *cli.Context, file string) error {
 		return err
 	}
 	out, diags := hclfile.Format("pins.hcl", b.Bytes())
-	if len(diags) > 0 { // The pins can be too large for one file. The user can still split them.
+	if len(diags) > 0 {
+		// Format refuses text that is too large for one file. Print it unformatted, so that the user can split it.
 		out = b.Bytes()
 	}
 	_, err = c.App.Writer.Write(out)

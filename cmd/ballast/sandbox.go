@@ -93,8 +93,9 @@ func runSandbox(c *cli.Context) error {
 		return fail("Cannot start the sandbox", "%v", err)
 	}
 	defer box.Close()
-	const copyRate = 0 // Without -link, the links are sized for the traffic of clients alone.
-	link := cmp.Or(linkOf(c), box.WideLink(copyRate))
+	// Without -link, sandbox.Start has chosen the speed of the links. Calculate it the same way, for the notice.
+	const withoutCopies = 0
+	link := cmp.Or(linkOf(c), box.WideLink(withoutCopies))
 	printNotice(c, "The sandbox is ready, with network links of %s/s. Press Ctrl-C to stop it.", phrase.Bytes(link))
 	fmt.Fprintln(c.App.Writer, strings.Join(box.Bootstrap(), ","))
 	<-c.Done()
@@ -115,7 +116,10 @@ func checkLoopback(listen string) error {
 // sandboxSnapshot returns the state in which the sandbox starts.
 func sandboxSnapshot(c *cli.Context) (*state.Snapshot, error) {
 	file := c.String("snapshot")
-	if file == "" || overrides(c, "brokers", "snapshot") || overrides(c, "racks", "snapshot") {
+	// A flag on the command line wins over an environment variable. So -brokers and -racks win over BALLAST_SNAPSHOT,
+	// and -snapshot wins over BALLAST_BROKERS and BALLAST_RACKS.
+	ignoresSnapshot := overrides(c, "brokers", "snapshot") || overrides(c, "racks", "snapshot")
+	if file == "" || ignoresSnapshot {
 		racks := c.Int("racks")
 		if !c.IsSet("racks") {
 			racks = min(racks, c.Int("brokers")) // The default must not make -brokers 1 fail.

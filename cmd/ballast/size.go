@@ -66,7 +66,9 @@ func runSize(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	r, err := sizing.ForTopic(in, loaded.Desired, snap, &t, c.Duration("retention"))
+	// The suggested topic block declares a retention only if -retention is set. The calculation uses in.Retention.
+	retentionToDeclare := c.Duration("retention")
+	r, err := sizing.ForTopic(in, loaded.Desired, snap, &t, retentionToDeclare)
 	if err != nil {
 		return err
 	}

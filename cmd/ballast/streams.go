@@ -49,14 +49,14 @@ func terminalWidth(stream any) int {
 // noColorKey is the key under which cli.App.Metadata has the value of -no-color.
 const noColorKey = "no color"
 
-// readNoColor stores the value of -no-color in the app. It returns args, without the flag if it precedes the command.
-// As in Terraform, the flag is read before all others. So it can come anywhere, and also applies to errors about the
-// command line.
+// readNoColor stores the value of -no-color in the app. As in Terraform, the flag is read before all others. So it can
+// come anywhere, and also applies to errors about the command line. The result is args without any -no-color that
+// precedes the command: "ballast -no-color plan" becomes "ballast plan".
 func readNoColor(app *cli.App, args []string) (rest []string) {
 	noColor, _ := strconv.ParseBool(os.Getenv(envVarsOf("no-color")[0])) // The cli library reports invalid values.
 	for i, arg := range args {
 		name, text, _ := strings.Cut(arg, "=")
-		value, err := strconv.ParseBool(cmp.Or(text, "true"))
+		value, err := strconv.ParseBool(cmp.Or(text, "true")) // A flag without a value is true.
 		nameMatches := name == "-no-color" || name == "--no-color"
 		flagsHaveEnded := slices.Contains(args[:i], "--")
 		isNoColorFlag := nameMatches && err == nil && !flagsHaveEnded

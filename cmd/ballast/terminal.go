@@ -69,12 +69,12 @@ func confirm(c *cli.Context, question string) error {
 // ask asks a question on the terminal and reports whether the answer is "yes".
 func ask(c *cli.Context, question string) (bool, error) {
 	if !isTerminal(c.App.Reader) {
-		instead := "-auto-approve"
-		if findFlag(c.Command, "changed") != nil {
-			instead += ". To apply only merged changes, add -changed instead"
+		advice := "-auto-approve"
+		if hasChangedFlag := findFlag(c.Command, "changed") != nil; hasChangedFlag {
+			advice += ". To apply only merged changes, add -changed instead"
 		}
 		return false, fail("`ballast "+c.Command.Name+"` needs confirmation, but has no terminal",
-			"To go ahead without asking, add %s.", instead)
+			"To go ahead without asking, add %s.", advice)
 	}
 	printNotice(c, "%s", question)
 	fmt.Fprint(c.App.ErrWriter, `  Enter "yes" to continue: `)

@@ -127,7 +127,8 @@ func (w *watchdog) dueMessage() string {
 	if silence < slowWait || reportedRecently {
 		return ""
 	}
-	// At its start, a command gives up on a missing controller within 30 seconds. That error should come first.
+	// Wait longer before the command's first output. If the cluster has no controller, the command fails within
+	// 30 seconds, and no "Waiting for" line should precede that error.
 	if !w.hasPrinted && silence < maxSilence {
 		return ""
 	}

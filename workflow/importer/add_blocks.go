@@ -79,7 +79,7 @@ func (im *importer) topicBlocks() (added []newBlock) {
 // then in the top folder, while the team's folder is empty. The warning says how to start again.
 func (im *importer) warnOfLateTeams() {
 	d := im.desired()
-	teams, files := map[string]bool{}, map[string]bool{}
+	lateTeams, filesToEdit := map[string]bool{}, map[string]bool{}
 	for _, t := range d.Topics {
 		team := d.TeamOf(t.Name)
 		isInNewFile := im.created[t.Source.File]
@@ -89,27 +89,28 @@ func (im *importer) warnOfLateTeams() {
 		isOldTeamFile := func(file string) bool { return strings.HasPrefix(file, folderOf(team)) && !im.created[file] }
 		isInTopFolder := !strings.HasPrefix(t.Source.File, folderOf(team))
 		if isInTopFolder && !slices.ContainsFunc(d.Files, isOldTeamFile) {
-			teams[team] = true
-			files[t.Source.File] = true
+			lateTeams[team] = true
+			filesToEdit[t.Source.File] = true
 		}
 	}
-	if len(teams) == 0 {
+	if len(lateTeams) == 0 {
 		return
 	}
-	isOfLateTeam := func(acl state.ACL) bool { return teams[d.GranteeOf(acl).Team] }
+	isOfLateTeam := func(acl state.ACL) bool { return lateTeams[d.GranteeOf(acl).Team] }
 	for _, p := range d.Principals {
 		if p.Folder == "" && slices.ContainsFunc(p.ACLs, isOfLateTeam) {
-			files[p.Source.File] = true
+			filesToEdit[p.Source.File] = true
 		}
 	}
 	again := "run import again"
 	if im.hasOtherClusters() {
 		again += " for each cluster that has these topics"
 	}
-	teamNames := phrase.NounAndList("team", "%q", slices.Sorted(maps.Keys(teams)))
+	teamNames := phrase.NounAndList("team", "%q", slices.Sorted(maps.Keys(lateTeams)))
+	fileNames := phrase.List("%s", slices.Sorted(maps.Keys(filesToEdit)))
 	im.warn(diag.Source{}, "The top folder has the topics of "+teamNames,
 		fmt.Sprintf("Import moves no blocks into the folders of teams. Move them by hand, or start again: "+
-			"delete the topic and principal blocks in %s, and %s.", phrase.List("%s", slices.Sorted(maps.Keys(files))), again))
+			"delete the topic and principal blocks in %s, and %s.", fileNames, again))
 }
 
 // undeclaredTopics returns the topics to import, sorted by name, and the topics that it skips. It recognizes

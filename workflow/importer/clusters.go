@@ -52,6 +52,7 @@ func (im *importer) addCluster(c config.Cluster) {
 	added := []newBlock{clusterBlock(c, im.snapshot)}
 	isFirstCluster := len(existing) == 0
 	isSecondCluster := len(existing) == 1
+	// The new cluster has no block yet, so evaluate the files for an existing cluster, or for none.
 	if isFirstCluster {
 		im.loaded = im.load("", allowContradictions)
 		hasJournalBlock := im.desired().Journal.Source.File != ""

@@ -73,7 +73,7 @@ func (t tally) usual(path string) (value cty.Value, isDecided bool) {
 }
 
 // declaredValue returns the partitions, the replication factor or a config, as an import would write it. For
-// any other path it returns a placeholder that differs from the value of every edit.
+// any other path it returns the path itself, as a placeholder for whatever is declared there.
 func declaredValue(t *config.Topic, path string) cty.Value {
 	key, isConfig := strings.CutPrefix(path, "config.")
 	switch {
@@ -91,12 +91,13 @@ func declaredValue(t *config.Topic, path string) cty.Value {
 }
 
 // tallyOf counts the votes on a default. Declared topics vote with their edits, and new ones with their live
-// values. A topic has no vote if a named defaults block sets the value for it.
+// values. A topic has no vote if a named defaults block sets the value for it. The keys of edits are topic names.
 func (im *importer) tallyOf(path string, edits map[string][]edit, added []*importedTopic) tally {
 	d := im.desired()
 	t := tally{current: declaredValue(&d.Defaults, path)}
 	// A value comes from the unnamed defaults if it is declared on the same line as theirs.
 	defaultLine := d.Defaults.Lines[path]
+	// For usualPaths, a topic also votes if it is new or states its own value, as long as it could inherit this default.
 	canInherit := func(topic string) bool {
 		defaults, _ := d.DefaultsOf(topic)
 		return slices.Contains(usualPaths, path) && defaults.Lines[path] == defaultLine
@@ -116,8 +117,8 @@ func (im *importer) tallyOf(path string, edits map[string][]edit, added []*impor
 		}
 	}
 	for _, topic := range added {
-		isUnknown := path == minISRPath && wildcard.MatchAny(topic.ignored, state.MinISRConfig)
-		if canInherit(topic.name) && !isUnknown {
+		isIgnoredMinISR := path == minISRPath && wildcard.MatchAny(topic.ignored, state.MinISRConfig)
+		if canInherit(topic.name) && !isIgnoredMinISR {
 			live := config.Topic{Partitions: topic.partitions, ReplicationFactor: topic.replicationFactor, Config: topic.config}
 			t.votes = append(t.votes, declaredValue(&live, path))
 		}
@@ -152,7 +153,7 @@ func (im *importer) usualValues(edits map[string][]edit) map[string]cty.Value {
 		}
 	}
 
-	// A topic cannot have more replicas than the cluster has brokers.
+	// A topic cannot have more replicas than the cluster has brokers. Lower such a default, unless the vote already has.
 	knowsBrokers := brokers > 0 && !d.Cluster.Hosted
 	isDeclaredFactorTooHigh := knowsBrokers && d.Defaults.ReplicationFactor > brokers
 	if isDeclaredFactorTooHigh && intOf(values["replication_factor"]) > brokers {
@@ -253,7 +254,7 @@ func hasTopicsOrDefaults(d *config.Desired) bool {
 // fewer brokers then needs one line for its replication factor, instead of one per topic.
 func (im *importer) editDefaults(byTopic map[string][]edit) {
 	d := im.desired()
-	// The defaults of a cluster that was declared before change only if the import covers all of its topics.
+	// An update leaves the defaults alone. So does an import of only some topics, unless it adds the cluster.
 	selectsSome := im.options.Topics != nil || im.team != nil
 	isPartial := im.options.Update || (selectsSome && !im.isAddingCluster())
 	lacksDefaults := d.Defaults.Source.File == ""
@@ -261,8 +262,8 @@ func (im *importer) editDefaults(byTopic map[string][]edit) {
 		return
 	}
 	b := im.blockAt(d.Defaults.Source)
-	// The placement rules of the defaults can be invalid for this cluster even if no topic inherits them, for
-	// instance if they name another cluster's site. Only in that case are they turned off here.
+	// Turn off the placement rules of the defaults, but only if the block has an error in this cluster. For instance,
+	// a rule that names another cluster's site is an error even if no topic inherits it.
 	edits := placementEdits(&d.Defaults, config.SpreadDefault, replicasDiffer)
 	if len(edits) > 0 && !im.hasGeneralErrorIn(b) {
 		edits = nil
@@ -299,12 +300,13 @@ func (im *importer) shortenOverrides(others []*config.Desired) {
 			continue
 		}
 		names, _ := im.clustersOf(b)
-		own := lists.Filter(clusters, func(d *config.Desired) bool { return slices.Contains(names, d.Cluster.Name) })
+		hasBlock := func(d *config.Desired) bool { return slices.Contains(names, d.Cluster.Name) }
+		clustersWithBlock := lists.Filter(clusters, hasBlock)
 		paths := slices.Sorted(maps.Keys(hclfile.StatedValues(b.Block)))
-		slices.SortStableFunc(paths, func(a, b string) int { return attributeRank(a) - attributeRank(b) })
+		slices.SortStableFunc(paths, func(x, y string) int { return attributeRank(x) - attributeRank(y) })
 		for _, path := range paths {
 			if isValuePath(path) {
-				edits[b] = append(edits[b], exceptionEdits(b, path, own)...)
+				edits[b] = append(edits[b], exceptionEdits(b, path, clustersWithBlock)...)
 			}
 		}
 	}

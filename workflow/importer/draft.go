@@ -111,9 +111,8 @@ func (d *draft) desired() *config.Desired {
 
 func (d *draft) hasOtherClusters() bool { return len(d.loaded.Clusters) > 1 }
 
-// otherClusters returns what the draft declares for each cluster except the imported one. If the
-// files have errors for one of these clusters, it returns only that cluster's load, as the second
-// result.
+// otherClusters returns what the draft declares for each cluster except the imported one. If the files have
+// errors for one of these clusters, others is nil, and invalid is the draft as evaluated for that cluster.
 func (d *draft) otherClusters() (others []*config.Desired, invalid *config.Loaded) {
 	if !d.hasOtherClusters() {
 		return nil, nil
@@ -218,8 +217,8 @@ func (d *draft) editedText(b *block, edits []edit) string {
 		at := e.at
 		// The obstacle is the attribute that prevents the edit. The warning points at that attribute, unless the edit
 		// already names a line inside the block.
-		pointsInside := d.blockAt(at) == b && at != b.source()
-		if a := b.Body.Attributes[obstacle.Name]; a != nil && !pointsInside {
+		isInsideBlock := d.blockAt(at) == b && at != b.source() // b.source() is the line of the block's header.
+		if a := b.Body.Attributes[obstacle.Name]; a != nil && !isInsideBlock {
 			at = diag.Source{File: b.file(), Line: a.SrcRange.Start.Line}
 		}
 		d.warn(at, "Cannot update "+strings.TrimPrefix(e.path, "config.")+" of "+e.subject,

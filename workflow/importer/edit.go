@@ -274,7 +274,8 @@ func (e edit) replace(
 	case isList && e.value.Type().IsTupleType():
 		return text[:start] + editList(text, list, e.value.AsValueSlice()) + text[end:], nil
 	}
-	// The new value cannot hold the comments. Leave them in place, and write the assignment on a new line.
+	// The old value has comments inside, which the new one cannot hold. Remove the assignment but keep its comments,
+	// and apply the edit again. That writes the assignment on a new line.
 	return e.applyTo(remove(text, name, value.Range()))
 }
 
@@ -332,14 +333,15 @@ func cutComma(text string) (before, after string) {
 	return "", text
 }
 
-// remove removes the assignment NAME = VALUE, given the ranges of its two parts. Comments inside it stay. The
-// line is removed if nothing is left on it.
+// remove removes the assignment NAME = VALUE, given the ranges of its two parts. Given the ranges of a block's type
+// and of the whole block, it removes that block. Comments inside stay. The line is removed if nothing is left on it.
 func remove(text string, name, value hcl.Range) string {
 	end := value.End.Byte
-	next := end + len(trailingComment.FindString(text[end:]))
-	hasComma := strings.HasPrefix(strings.TrimLeft(text[next:], " \t"), ",")
+	// In a map such as { a = 1, b = 2 }, the comma after the value is removed too.
+	afterComments := end + len(trailingComment.FindString(text[end:]))
+	hasComma := strings.HasPrefix(strings.TrimLeft(text[afterComments:], " \t"), ",")
 	if hasComma {
-		end = next + strings.Index(text[next:], ",") + 1
+		end = afterComments + strings.Index(text[afterComments:], ",") + 1
 	}
 	before := strings.TrimRight(text[:name.Start.Byte], " \t") + commentsIn(text[name.Start.Byte:end])
 	after := strings.TrimLeft(text[end:], " \t\r")

@@ -74,7 +74,8 @@ type Skipped struct {
 	Topic string
 	// Reason says why the topic is skipped, in words that can follow "3 topics, ", such as "internal to Kafka".
 	Reason string
-	// Glob is the glob to add to unmanaged.expected for the topic. It is "" if the topic is already expected.
+	// Glob is the glob to add to unmanaged.expected for the topic. It is "" if the topic is internal to Kafka, or is
+	// already expected.
 	Glob string
 }
 

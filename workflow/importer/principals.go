@@ -59,7 +59,9 @@ func (im *importer) principalDeclarations(d *config.Desired) (all []declaration)
 			found.fit = unknownFit
 		case hasACLs(s) && lists.All(p.ACLs, func(acl state.ACL) bool { return isLive[acl] }):
 			found.fit = fits
-		case hasACLs(s) || (hasNoAuthorizer && !im.options.Update):
+		case hasACLs(s): // The cluster lacks some of the block's ACLs.
+			found.fit = doesNotFit
+		case hasNoAuthorizer && !im.options.Update: // The cluster can have no ACLs. In an update, the fit stays unknown.
 			found.fit = doesNotFit
 		}
 		all = append(all, found)
@@ -82,7 +84,7 @@ func (im *importer) principalBlocks() (added []newBlock) {
 	d, s := im.desired(), im.snapshot
 	managed := managedGrantees(d, s)
 	ballastPrincipals := s.Access.OwnPrincipals()
-	// A block's key has its principal, and the team whose folder gets the block.
+	// blocks has the ACLs of each new block. The key has its principal, and the team whose folder gets the block.
 	blocks := map[config.Grantee][]state.ACL{}
 	var inexpressible, ofBallast []string
 	for _, acl := range s.ACLs() {
@@ -91,7 +93,7 @@ func (im *importer) principalBlocks() (added []newBlock) {
 		if strings.HasSuffix(acl.Principal, ":*") {
 			blockKey.Team = "" // A team cannot declare a wildcard principal.
 		}
-		// An update adopts no further principals.
+		// An update imports only the ACLs of grantees that a block managed before.
 		isNewInUpdate := im.options.Update && !im.managedBefore[g]
 		if !im.selectsAccess(blockKey.Team) || isNewInUpdate {
 			continue
@@ -100,7 +102,7 @@ func (im *importer) principalBlocks() (added []newBlock) {
 		switch {
 		case !config.CanDeclare(acl):
 			inexpressible = append(inexpressible, line)
-		case managed[g]:
+		case managed[g]: // The next loop handles these.
 			continue
 		case slices.Contains(ballastPrincipals, acl.Principal):
 			ofBallast = append(ofBallast, line)
@@ -108,6 +110,7 @@ func (im *importer) principalBlocks() (added []newBlock) {
 			blocks[blockKey] = append(blocks[blockKey], acl)
 		}
 	}
+	// Add the undeclared ACLs of managed principals, if updatePrincipals has no unshared block to put them in.
 	for _, a := range d.Access(s.ACLs()) {
 		blockKey := config.Grantee{Principal: a.Principal, Team: a.Block.Folder}
 		surplus := a.Surplus() // These ACLs are live, but not declared.
@@ -189,7 +192,7 @@ func (im *importer) updatePrincipals() {
 			// about to leave their blocks, so they must no longer imply anything.
 			a.Declared = state.ACLsWithout(a.Declared, a.Missing())
 			if added := config.WithoutImplied(a.Surplus(), a.Live); len(added) > 0 {
-				p := im.unsharedBlockOf(a)
+				p := im.unsharedBlockOf(a) // If this is nil, no edit uses the entry. principalBlocks adds a block instead.
 				surplus[p] = append(surplus[p], added...)
 			}
 		}

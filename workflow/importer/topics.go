@@ -198,7 +198,8 @@ func (t *importedTopic) attributes(d *config.Desired) map[string]cty.Value {
 	// The ambiguous paths are those on which defaults blocks disagree. The topic's block must state them.
 	defaults, ambiguous := d.DefaultsOf(t.name)
 	values := map[string]cty.Value{}
-	// Undo every default first. The live values then replace these nulls.
+	// A null keeps the topic from inheriting a default. Start with a null for every default. The calls of
+	// setUnlessDefault then replace it with the live value, or remove it if the default fits.
 	for _, path := range slices.AppendSeq(slices.Clone(ambiguous), maps.Keys(defaults.Lines)) {
 		key, isConfig := strings.CutPrefix(path, "config.")
 		isIgnored := isConfig && wildcard.MatchAny(t.ignored, key)
@@ -215,10 +216,10 @@ func (t *importedTopic) attributes(d *config.Desired) map[string]cty.Value {
 	}
 	setUnlessDefault("partitions", number(t.partitions), t.partitions == defaults.Partitions)
 	setUnlessDefault("replication_factor", number(t.replicationFactor), t.replicationFactor == defaults.ReplicationFactor)
-	// The cluster does not show whether a topic is keyed. Inheriting the default is harmless, since it moves
-	// no data. If the defaults disagree, the block states keyed = true.
-	const inheritsKeyed = true
-	setUnlessDefault("keyed", cty.True, inheritsKeyed)
+	// The cluster does not show whether a topic is keyed, and the attribute moves no data. So the block inherits
+	// whatever the defaults say. Only if they disagree does it state keyed = true.
+	const anyDefaultFits = true
+	setUnlessDefault("keyed", cty.True, anyDefaultFits)
 	for key, value := range t.config {
 		setUnlessDefault("config."+key, configLiteral(key, value), value == defaults.Config[key])
 	}
@@ -258,22 +259,23 @@ func attributeOf(path string) string {
 
 // writeAttributes writes the values that importedTopic.attributes returns into the body of a block.
 func writeAttributes(body *hclwrite.Body, values map[string]cty.Value) {
+	// The value of the path "replicas.rack_spread" goes into groups["replicas"]["rack_spread"].
 	groups := map[string]map[string]cty.Value{"config": {}, "replicas": {}, "leaders": {}}
-	own := map[string]cty.Value{}
+	topLevel := map[string]cty.Value{}
 	for path, value := range values {
 		if path == minISRPath {
-			own["min_insync_replicas"] = value
+			topLevel["min_insync_replicas"] = value
 		} else if group, name, nested := strings.Cut(path, "."); nested {
 			groups[group][name] = value
 		} else {
-			own[path] = value
+			topLevel[path] = value
 		}
 	}
 	if len(groups["config"]) > 0 {
-		own["config"] = cty.ObjectVal(groups["config"])
+		topLevel["config"] = cty.ObjectVal(groups["config"])
 	}
 	for _, name := range attributeOrder {
-		if value, ok := own[name]; ok {
+		if value, ok := topLevel[name]; ok {
 			body.SetAttributeValue(name, value)
 		}
 	}

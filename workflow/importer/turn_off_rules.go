@@ -59,8 +59,7 @@ func (im *importer) turnOffPlacement() {
 
 // turnOffTopicRules makes each topic's edits in the block that declares it, and notes the topics that lose a rule.
 func (im *importer) turnOffTopicRules(topics []*config.Topic, editsOf func(*config.Topic) []edit) {
-	// The edits are grouped by block and keyed by path, because all topics of a for_each must get the same
-	// edits.
+	// All topics of a block with for_each must get the same edits. So byBlock has one edit per block and path.
 	byBlock := map[diag.Source]map[string]edit{}
 	var losingRules []*config.Topic
 	for _, t := range topics {
@@ -89,7 +88,7 @@ func (im *importer) turnOffTopicRules(topics []*config.Topic, editsOf func(*conf
 func (im *importer) noteLostRules(topics []*config.Topic) {
 	for _, before := range topics {
 		after := im.desired().Topic(before.Name)
-		// A rule that is an expression stays as it is, and already has a warning.
+		// The edit has no effect if the rule is an expression. The import has already warned of that.
 		keptRules := after != nil &&
 			reflect.DeepEqual(after.Replicas, before.Replicas) &&
 			reflect.DeepEqual(after.Leaders, before.Leaders)
@@ -152,7 +151,7 @@ func placementEdits(want *config.Topic, spread config.RackSpread, c conflict) (e
 	}
 	hasLeaderRules := len(edits) > 0
 	if c == leadersDiffer && hasLeaderRules {
-		return edits
+		return edits // No replica would move, so the rules for replicas can stay on.
 	}
 	for _, path := range paths {
 		if strings.HasPrefix(path, "replicas.") && path != spreadPath {
@@ -187,13 +186,13 @@ func (im *importer) spareUndeclaredTopics(blocks []*block) {
 		if im.editedText(b, []edit{removal}) == b.text {
 			continue // The attribute is an expression, so a copy would apply to undeclared topics, too.
 		}
-		excluded := im.editedText(b, im.exclusionEdits(b))
-		if excluded == b.text {
+		textWithoutCluster := im.editedText(b, im.exclusionEdits(b))
+		if textWithoutCluster == b.text {
 			continue // The block is for this cluster alone, or its clusters cannot be edited.
 		}
-		edited[b] = excluded
-		own := []edit{im.setClusters(b, []string{im.inputs.Cluster}), removal}
-		copies = append(copies, newBlock{kind: b.Type, label: b.label(), after: b, text: im.editedText(b, own)})
+		edited[b] = textWithoutCluster
+		textOfCopy := im.editedText(b, []edit{im.setClusters(b, []string{im.inputs.Cluster}), removal})
+		copies = append(copies, newBlock{kind: b.Type, label: b.label(), after: b, text: textOfCopy})
 		im.notice(fmt.Sprintf("In cluster %q, %s leaves undeclared topics alone", im.inputs.Cluster, b.header()),
 			fmt.Sprintf("It would change some of them. The cluster has its own block in %s, without %s.", b.file(), attribute))
 	}

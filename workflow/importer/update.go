@@ -42,7 +42,7 @@ func (im *importer) editTopics(editsOf func(*config.Topic) []edit) {
 	}
 	before := im.loaded
 	im.editDefaults(byTopic)
-	if hasEditedDefaults := im.loaded != before; hasEditedDefaults {
+	if hasEditedDefaults := im.loaded != before; hasEditedDefaults { // An edit reloads the configuration.
 		return
 	}
 	edits := map[*block][]edit{}
@@ -85,6 +85,7 @@ func (im *importer) forCluster(b *block, edits []edit) []edit {
 	hidesConfigs := overrides[own]["config"] != nil || overrides[own]["ignore_config"] != nil
 	edits = slices.Clone(edits)
 	for i, e := range edits {
+		// A cluster uses the line of the outer block unless its "on" block sets the same path.
 		clustersUsingLine := lists.Filter(clusters, func(name string) bool { return overrides[name][e.path] == nil })
 		isOwnLine := stated[e.path] != nil && slices.Equal(clustersUsingLine, []string{own}) && !hidesConfigs
 		if !isOwnLine || !e.isPossibleIn(b.text) {
@@ -136,8 +137,9 @@ func (im *importer) topicEdits(want *config.Topic, live *importedTopic) []edit {
 		value, isSet := live.config[key]
 		switch {
 		case wildcard.MatchAny(undeclarable, key):
-			continue // See stillManaged below.
+			continue // After this loop, the key gets a warning or goes into ignore_config.
 		case topicconfig.IsVendorKey(key):
+			// live.config has no vendor keys, so only the block has this one. Removing it leaves the live value alone.
 			if !im.options.Update && live.overrides[key] != declared {
 				add("config."+key, null)
 			}

@@ -91,7 +91,7 @@ func (c *change) unitID(head *declarations, live *state.Snapshot) unitID {
 
 // add adds a change to the unit, with the keys that the plan needs for it. A replication factor that is
 // partly done gets one key per remaining partition. A revocation also gets the keys of the live ACLs that the
-// revoked ACL implies.
+// revoked ACL implies, unless the head still declares or implies them.
 func (u *unit) add(c *change, head *declarations, live *state.Snapshot) {
 	u.changes = append(u.changes, c)
 	donePartitions, remainingPartitions := c.Closed, c.partitions
@@ -106,7 +106,7 @@ func (u *unit) add(c *change, head *declarations, live *state.Snapshot) {
 	if c.Field != plans.FieldACL {
 		return
 	}
-	u.address = plans.AccessAddress(head.GranteeOf(c.acl()))
+	u.address = plans.AccessAddress(head.GranteeOf(c.acl())) // A plan reports an ACL's errors at this address.
 	if !c.revokes() {
 		return
 	}
@@ -143,6 +143,7 @@ func desiredFor(changes []*change, head *config.Desired) *config.Desired {
 			d.Balance = &balance
 		}
 		if c.stopsDrain() || c.endsDemotion() {
+			// Plan as if the block had drain = false or leaders = true in place of the removed line.
 			id, _ := c.Address.Broker()
 			block := d.DeclaredBroker(id)
 			returnsToService := c.stopsDrain() && !block.Dead
@@ -184,9 +185,9 @@ type admission struct {
 // admitAll returns a plan with as many units as possible, and marks the changes of the other units as
 // waiting. The returned plan has errors only if a plan without any units has them too.
 func (a *admission) admitAll(units []*unit) *plans.Plan {
-	all, errs := a.tryPlan(units)
+	planOfAll, errs := a.tryPlan(units)
 	if len(errs) == 0 || len(units) == 0 {
-		return all
+		return planOfAll
 	}
 	a.plan = a.makePlan(a.desired, scopeOf(nil))
 	if a.plan.Errored {
@@ -196,11 +197,11 @@ func (a *admission) admitAll(units []*unit) *plans.Plan {
 	a.split(units, errs)
 	// A refused unit may depend on a unit of the same address that was admitted later, so try it again. For example, a
 	// higher min ISR can need a higher replication factor.
-	progressed := map[plans.Address]bool{}
+	hasAdmittedUnit := map[plans.Address]bool{}
 	for _, u := range a.admitted {
-		progressed[u.address] = true
+		hasAdmittedUnit[u.address] = true
 	}
-	deservesRetry := func(u *unit) bool { return progressed[u.address] && a.hasTriesLeft(u) }
+	deservesRetry := func(u *unit) bool { return hasAdmittedUnit[u.address] && a.hasTriesLeft(u) }
 	a.admit(lists.Filter(a.refused, deservesRetry))
 	for _, u := range a.refused {
 		if u.reason == "" {
@@ -243,14 +244,15 @@ func (a *admission) admitTogether(candidates []*unit) (errs map[plans.Address]st
 	return nil, false
 }
 
-// admitByTeam admits the candidates of the teams that cause no error. It calls split for each team that causes one.
+// admitByTeam admits the candidates of the teams that cause no error. That happens during the search of TeamsAtFault,
+// since each try that succeeds admits its candidates. It calls split for each team that causes an error.
 func (a *admission) admitByTeam(candidates []*unit) {
-	of := func(teams ...string) []*unit {
+	candidatesOf := func(teams ...string) []*unit {
 		return lists.Filter(candidates, func(u *unit) bool { return slices.Contains(teams, u.team) })
 	}
-	try := func(teams []string) (map[plans.Address]string, bool) { return a.admitTogether(of(teams...)) }
+	try := func(teams []string) (map[plans.Address]string, bool) { return a.admitTogether(candidatesOf(teams...)) }
 	for team, errs := range TeamsAtFault(teamsOf(candidates), try) {
-		a.split(of(team), errs)
+		a.split(candidatesOf(team), errs)
 	}
 }
 
@@ -373,7 +375,7 @@ func (a *admission) whyLossIsRefused(c *plans.Change) string {
 	t, block := a.live.Topic(c.Topic), a.desired.Topic(c.Topic)
 	if name := c.RetentionLeftDifferent(block, t); name != "" {
 		declared := plans.SetOrAbsent(plans.ValueIn(block.Config, name))
-		// Only the live value is shown. Passing both keeps rounding from making it look like the declared one.
+		// Only the live value is shown. ShowApart also gets the declared one, so that it does not round both to one text.
 		liveText := plans.ConfigKey(c.Topic, name).ShowApart(plans.Override(t, name), declared)[0]
 		return fmt.Sprintf("it deletes records, and %s is %s, not as declared", name, liveText)
 	}

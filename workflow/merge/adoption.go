@@ -10,8 +10,9 @@ import (
 	"ballast/state"
 )
 
-// A new topic or quota block adopts the object that the cluster already has under that name. The review may have shown
-// "create" instead, so the merge makes only harmless changes. losses.go refuses changes that delete records.
+// A new topic or quota block adopts the object that the cluster already has under that name. The pull request's plan
+// may have shown "create", so nobody has agreed to change that object. The merge therefore makes only harmless changes
+// to it. losses.go refuses changes that delete records.
 
 // refuseHarmfulAdoptions marks the changes of new blocks as conflicts if they could harm clients or undo a manual fix.
 func refuseHarmfulAdoptions(changes []*change, head *declarations, live *state.Snapshot) {
@@ -59,6 +60,7 @@ func (c *change) harmedSetting(t *state.Topic, block *config.Topic) string {
 	case c.Field == plans.FieldReplicationFactor, c.Field == plans.FieldReplicas:
 		return describeFactors(t, c.shrinkingPartitions(t, block)) // This is "" if no partition shrinks.
 	case isConfig && !c.before.isDeclared() && plans.Override(t, c.Item) != plans.Absent:
+		// The change would replace an override that the old configuration did not declare.
 		return "the config is " + c.showLive(plans.Override(t, c.Item))
 	case isConfig && c.Item == state.MinISRConfig:
 		declared, _ := strconv.Atoi(block.Config[c.Item]) // This is 0 if the change removes the override.

@@ -69,7 +69,7 @@ func (m *Merge) Assess(options planner.Options) (open []Open, err error) {
 			}
 			c.Reason = cmp.Or(planned.unfinished[c.Key], reasonToWaitForJob(last))
 			isBlocked = planned.blocked[c.Key] || last.Refused
-		default:
+		default: // The change waits or is held.
 			isBlocked = !awaitsBrokers[c.Key]
 		}
 		note := c.note(c.Cause, c.Reason, m.Live)
@@ -81,7 +81,7 @@ func (m *Merge) Assess(options planner.Options) (open []Open, err error) {
 
 // reasonToWaitForJob says why a change that could be written now is still open, given the journal's record of it.
 func reasonToWaitForJob(last journal.OpenChange) string {
-	isUnseenByJobs := last.Since == ""               // A job records the commit of the old value.
+	isUnseenByJobs := last.Since == ""               // Every record that a job has written has a commit in Since.
 	wasFullyPlanned := last.Started && !last.Partial // Reason then says why the last job did not finish the change.
 	if isUnseenByJobs || last.Refused || wasFullyPlanned {
 		return last.Reason
@@ -90,7 +90,7 @@ func reasonToWaitForJob(last journal.OpenChange) string {
 }
 
 // needOnlyBrokers returns the keys of the waiting changes that could be written if all brokers were back. The
-// function plan must judge changes against such a cluster. It overwrites their verdicts, so it gets clones.
+// function plan must judge changes against such a cluster. Judging overwrites verdicts, so plan gets clones.
 func needOnlyBrokers(changes []*change, plan func([]*change) *plans.Plan) map[plans.Key]bool {
 	waiting := lists.Filter(changes, func(c *change) bool { return c.verdict == waits && c.conflict == "" })
 	clones := lists.Map(waiting, func(c *change) *change { return new(*c) })

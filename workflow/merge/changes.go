@@ -54,7 +54,7 @@ type change struct {
 // OpenChange.Since and the head. The keys of the other open changes are returned as unconfirmed.
 func (m *Merge) collectChanges(base, head *declarations) (changes []*change, unconfirmed []plans.Key, err error) {
 	if m.IsIdle {
-		// No change is new or pending. So all open changes are held, and get the verdict that never writes.
+		// No change is new or pending, so all open changes are held. The verdict conflicts keeps them open and unwritten.
 		asHeld := func(k journal.OpenChange) *change { return &change{OpenChange: k, verdict: conflicts} }
 		return lists.Map(m.Cursor.Open, asHeld), nil, nil
 	}
@@ -62,7 +62,8 @@ func (m *Merge) collectChanges(base, head *declarations) (changes []*change, unc
 	for _, c := range m.newChanges(base, head) {
 		all[c.Key] = c
 	}
-	var earlier []journal.OpenChange
+	// A new change replaces the open change of the same key. It continues a pending one, and a held one is dropped.
+	var earlier []journal.OpenChange // These are the open changes that no new change replaces.
 	for _, open := range m.Cursor.Open {
 		if c := all[open.Key]; c == nil {
 			earlier = append(earlier, open)
@@ -154,7 +155,7 @@ func HasChanges(base Versions, head *Version, live *state.Snapshot) bool {
 func (c *change) continueFrom(earlier journal.OpenChange) {
 	c.Opened = earlier.Opened
 	// The copies of the earlier change belong to c only if both changes have the same target.
-	earlierTarget := c.before.own
+	earlierTarget := c.before.own // The earlier change was aiming for the value that c starts from.
 	c.Copying = earlier.Copying && earlierTarget == c.target.own
 	if hasDonePartitions := len(earlier.Closed) > 0; hasDonePartitions {
 		// A change of the replication factor is partly done. If that was 2 -> 3, and c is 3 -> 4, c expects 2 or 3.

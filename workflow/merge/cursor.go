@@ -69,20 +69,22 @@ func Reopen(c journal.Cursor, planned []journal.OpenChange, remainder []plans.Un
 		if !open.Started || open.Key == plans.BalanceKey {
 			continue
 		}
-		isOwnEdit := func(u plans.Unmet) bool { return asksFor(open.Key, u) }
-		hasOwnKey := func(u plans.Unmet) bool { return u.Key == open.Key }
-		whyReverted, isReverted := firstReason(reverted, isOwnEdit)
-		whyUnverified, isUnverified := firstReason(unverified, isOwnEdit)
-		whyWaiting, isWaiting := firstReason(waiting, hasOwnKey)
+		canComeFromChange := func(u plans.Unmet) bool { return asksFor(open.Key, u) }
+		hasSameKey := func(u plans.Unmet) bool { return u.Key == open.Key }
+		whyReverted, isReverted := firstReason(reverted, canComeFromChange)
+		whyUnverified, isUnverified := firstReason(unverified, canComeFromChange)
+		whyWaiting, isWaiting := firstReason(waiting, hasSameKey)
 		switch {
-		case isReverted && open.Field == plans.FieldDead: // A replica on a dead broker or disk is never intended.
+		case isReverted && open.Field == plans.FieldDead:
+			// Nobody wants a replica on a dead broker or disk. So this is no conflict, and the next job moves it again.
 			open = leftPending(open, whyReverted)
 		case isReverted:
 			open = hold(open, journal.CauseConflict, whyReverted)
 			c.Stale = true // The next job then checks the open changes, even if none is pending.
 		case isUnverified:
 			open = leftPending(open, whyUnverified)
-		case isWaiting && !open.Partial: // A draining broker has received new replicas.
+		case isWaiting && !open.Partial:
+			// The plan was meant to finish the change, but more work has come up, such as new replicas on a draining broker.
 			open = leftPending(open, whyWaiting)
 		default:
 			continue
@@ -160,7 +162,9 @@ func Postponed(c journal.Cursor, parts []apply.Left) (after journal.Cursor, isRe
 	}
 	isReported = len(postponed) > 0 && reportedEarlier == len(postponed)
 	after = c // The cursor keeps its plan, which `apply -resume` can still finish.
-	after.Open = slices.Concat(postponed, Done(journal.Cursor{Open: others}).Open)
+	// The run has applied all that it planned for the other changes, so Done decides which of them stay open.
+	othersStillOpen := Done(journal.Cursor{Open: others}).Open
+	after.Open = slices.Concat(postponed, othersStillOpen)
 	return after, isReported
 }
 
@@ -172,9 +176,10 @@ func canWaitFor(open journal.OpenChange, part apply.Left) bool {
 	return open.Address == part.Address || (isMove && canCauseAnyMove)
 }
 
-// Cancelled returns the cursor to save after `ballast cancel`, and the keys of the changes that were copying replicas.
-// No job restarts these changes, but they stay open. Only a change of the balance is closed, because the load is never
-// exactly even. The repair of a dead broker or disk stays pending, since its replicas are still lost.
+// Cancelled returns the cursor to save after `ballast cancel`, and the keys of the changes that it has cancelled.
+// A change that was copying replicas is held: it stays open, but no job restarts it. There are two exceptions:
+//   - A change of the balance is closed. The load is never exactly even, so it would stay open forever.
+//   - The repair of a dead broker or disk is not cancelled. It stays pending, since its replicas are still lost.
 func Cancelled(c journal.Cursor) (after journal.Cursor, cancelled []plans.Key) {
 	after = withoutOpen(c)
 	for _, open := range c.Open {

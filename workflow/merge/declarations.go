@@ -139,6 +139,7 @@ func (d *declarations) topicValues(name string) values {
 		setIf(a.AllowRemote, plans.FieldConsent, "allow_remote", on)
 		setIf(a.AllowUnknownSize, plans.FieldConsent, "allow_unknown_size", on)
 	}
+	// A topic without a block follows the rules for undeclared topics. So does the journal's topic, in any case.
 	isJournal := name == source.Desired.Journal.Topic
 	if !source.Desired.Declares(name) || isJournal {
 		t, _ = source.Desired.UndeclaredRules(name) // The plan reports the errors of these rules.
@@ -169,6 +170,7 @@ func placementOf(t *config.Topic, from *config.Desired) (ofReplicas, ofLeaders v
 			*balance = "" // Spelling out the default is not a change.
 		}
 	}
+	// Add the members of the topic's broker class, so that an edit of the class counts as a change of the topic.
 	rules := asJSON(replicas)
 	for _, class := range from.Classes {
 		if class.Name == replicas.Class {
@@ -264,8 +266,8 @@ func (d *declarations) value(key plans.Key) value {
 	if topicOf(key) == "" {
 		return d.values[key]
 	}
-	v, named := d.topicValues(topicOf(key))[key]
-	if named || key.Field != plans.FieldConfig {
+	v, isStated := d.topicValues(topicOf(key))[key]
+	if isStated || key.Field != plans.FieldConfig {
 		return v
 	}
 	if t := d.Topic(topicOf(key)); t != nil && !topicconfig.IsForeignKey(key.Item, t.IgnoreConfig) {
@@ -297,9 +299,10 @@ func diff(base, head *declarations, live *state.Snapshot) []plans.Key {
 	compare := func(before, after values) {
 		for _, side := range []values{before, after} {
 			for key := range side {
-				// valuesDiffer is a cheap first test. The function differs is exact: it also treats a config
-				// that is missing from a block as declared absent.
-				isDifferent := valuesDiffer(key, before[key], after[key]) && differs(key, base, head)
+				// The cheap test looks only at the two maps. differs then confirms the result with declarations.value,
+				// for which a config that is missing from a block is declared absent.
+				mayDiffer := valuesDiffer(key, before[key], after[key])
+				isDifferent := mayDiffer && differs(key, base, head)
 				if isDifferent && !head.leavesAlone(key, base) {
 					changed[key] = true
 				}

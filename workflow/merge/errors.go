@@ -77,6 +77,6 @@ func reasonOf(d diag.Diagnostic) string {
 func isOldUnreadFile(d diag.Diagnostic, base, head *Version) bool {
 	folder, _, _ := strings.Cut(strings.TrimPrefix(d.File, hclfile.TeamsFolder), "/")
 	isSame := func(old diag.Diagnostic) bool { return old.Code == d.Code && old.File == d.File }
-	isUntouched := base.folders[folder] == head.folders[folder]
+	isUntouched := base.folders[folder] == head.folders[folder] // Outside of the teams' folders, both sides are "".
 	return d.Code == "file_not_read" && isUntouched && slices.ContainsFunc(base.Diagnostics, isSame)
 }

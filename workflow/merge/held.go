@@ -25,9 +25,10 @@ func hold(k journal.OpenChange, cause journal.Cause, reason string) journal.Open
 func (c *change) holdConflict() {
 	if c.IsPending() {
 		c.OpenChange = hold(c.OpenChange, journal.CauseConflict, c.conflict)
-		// The journal drops two kinds of conflict, because they could stay open forever. No later job could confirm a
-		// change without an old version. A value whose block was removed is no longer managed.
-		c.isReportedOnce = c.oldVersion == nil || c.isRemovedWithBlock()
+		// The journal does not keep two kinds of conflict, because they could stay open forever.
+		lacksOldValue := c.oldVersion == nil // No later job could confirm from git that the key has changed.
+		isNoLongerManaged := c.isRemovedWithBlock()
+		c.isReportedOnce = lacksOldValue || isNoLongerManaged
 	}
 }
 
@@ -70,7 +71,7 @@ func (m *Merge) recheck(held, pending []*change, head *declarations) {
 		default:
 			c.verdict = conflicts
 			if c.Cause == journal.CauseConflict {
-				c.Reason = cmp.Or(rejudged.conflict, c.Reason)
+				c.Reason = cmp.Or(rejudged.conflict, c.Reason) // The note should show the current live value.
 			}
 		}
 	}
@@ -96,7 +97,7 @@ func (m *Merge) recheckRules(rules []*change, head *declarations) {
 	}
 }
 
-// coveredKeys returns the keys that a run applies or reports.
+// coveredKeys marks the keys that a run applies or reports, which are those of all changes that are not done.
 func coveredKeys(changes []*change) map[plans.Key]bool {
 	covered := map[plans.Key]bool{}
 	for _, c := range changes {

@@ -24,7 +24,7 @@ type verdict int
 
 const (
 	done      verdict = iota + 1 // The cluster agrees with git.
-	conflicts                    // The change is never written. Its field conflict says why.
+	conflicts                    // The change is never written. The reason is in change.conflict.
 	waits                        // The change stays pending, and has a Reason.
 	writes                       // The change goes into the plan.
 )
@@ -178,12 +178,12 @@ func (c *change) judgeFactor(t *state.Topic, block *config.Topic) {
 		factors = append(factors, factorOf(&t.Partitions[i]))
 	}
 	c.expectIfNew(factors...)
-	closed := slices.Sorted(slices.Values(c.Closed))
-	var differing, unexpected, possiblyReverted []int32
+	closedEarlier := slices.Sorted(slices.Values(c.Closed))
+	var differing, unexpected, possiblyReverted []int32 // These are the ids of the partitions that conflict, by cause.
 	c.Closed = nil
 	for i, factor := range factors {
 		p := &t.Partitions[i]
-		_, wasClosed := slices.BinarySearch(closed, p.ID)
+		_, wasClosed := slices.BinarySearch(closedEarlier, p.ID)
 		isPinned := block != nil && block.Replicas.Pin[p.ID] != nil
 		hasTargetFactor := factor == c.target.own
 		isOpen := false
@@ -206,7 +206,7 @@ func (c *change) judgeFactor(t *state.Topic, block *config.Topic) {
 			c.Closed = append(c.Closed, p.ID)
 		}
 	}
-	// A change has only one conflict, so each of these replaces the one before.
+	// A change has only one message for its conflict. If several of these apply, the last one is reported.
 	if len(differing) > 0 {
 		c.refuse(describeFactors(t, differing) + ", declared " + c.Show(c.target.own))
 	}

@@ -10,8 +10,8 @@ import (
 )
 
 // This file keeps a merge from deleting records that its review could not show. A review sees only git and an
-// older snapshot. So consent is not enough to delete records. The live value must also be the one that git
-// declares, and the topic must have no errors in the head.
+// older snapshot. So consent, such as allow_data_loss, is not enough to delete records. The live value must also
+// be the one that git declares, and the topic must have no errors in the head.
 //
 // A limit is a setting that can delete records, such as retention.ms.
 
@@ -63,7 +63,7 @@ func refuseUnexpectedLosses(changes []*change, base, head *declarations, live *s
 			refuseUnexpectedDefaults(limits, live)
 		}
 		t := live.Topic(topicOf(limits[0].Key))
-		if t == nil {
+		if t == nil { // These are broker defaults, or the topic does not exist yet.
 			continue
 		}
 		transition := plans.NewConfigTransition(t, lists.Map(limits, (*change).configChange), inheritance)
@@ -73,7 +73,8 @@ func refuseUnexpectedLosses(changes []*change, base, head *declarations, live *s
 				continue
 			}
 			isReset := c.target.own == plans.Absent
-			dependsOnDefault := override == plans.Absent || isReset
+			dependsOnDefault := override == plans.Absent || isReset // The topic inherits either the old or the new value.
+			// A new block can already have an old value: one merge adds the block and stays pending, and the next edits it.
 			newBlockFindsOtherValue := isNewBlock[c.Address] && !c.Same(override, c.before.own)
 			switch {
 			case !c.before.isDeclared(), newBlockFindsOtherValue:
@@ -105,8 +106,8 @@ func (c *change) refuseLoss(found, loss string) {
 	c.refuse(found + ". The new value would delete " + loss)
 }
 
-// isDefaultUnexpected reports whether git declares the default of a topic config, and the cluster has a
-// different default.
+// isDefaultUnexpected reports whether the base declares the default of a topic config, and the cluster's default
+// matches neither the base nor the head.
 func isDefaultUnexpected(name string, base, head *declarations, live *state.Snapshot) bool {
 	key := defaultKey(name)
 	now := key.Read(live)
@@ -131,6 +132,7 @@ func isDefaultUndeclared(name string, head *declarations, inheritance *state.Inh
 	return isSetByOperator && !head.value(defaultKey(name)).isDeclared()
 }
 
+// inheritorHasErrors is the Reason of the changes that deferUnreadableLosses makes wait.
 const inheritorHasErrors = "it deletes records of a topic whose declaration, or the folder of its team, has errors"
 
 // deferUnreadableLosses makes the broker defaults wait if they would delete records of a topic whose
@@ -145,7 +147,7 @@ func deferUnreadableLosses(changes []*change, head *Version, live *state.Snapsho
 		if !areBrokerDefaults || !slices.ContainsFunc(inheritedEdits(limits, live), mustWait) {
 			continue
 		}
-		for _, c := range limits { // Retention configs can depend on each other.
+		for _, c := range limits { // All of them wait, because the effect of one limit can depend on another.
 			c.wait(inheritorHasErrors)
 		}
 	}

@@ -136,7 +136,8 @@ func (n *Notes) AddDrift(p, drift *plans.Plan, all bool) {
 		lastLabel[note.Key] = note.Label
 	}
 	for e := range drift.Edits() {
-		note := Note{Key: e.Key, Label: Drift, Reason: e.DescribeDifference(e.Own())}
+		live, declared := e.Own()
+		note := Note{Key: e.Key, Label: Drift, Reason: e.DescribeDifference(live, declared)}
 		isUndeclaredACL := e.ACL != nil && e.After == plans.Absent
 		isPartOfCreation := e.Change != nil && e.Change.Action == plans.Create && e.Field != plans.FieldExists
 		isWanted := all || (isUndeclaredACL && p.Scope.Has(e.Address))
@@ -149,9 +150,10 @@ func (n *Notes) AddDrift(p, drift *plans.Plan, all bool) {
 		case isPartOfCreation:
 			continue // A missing topic gets one note, instead of one for each of its settings.
 		case e.Assignment != nil || e.LogDirMove != nil:
-			note.Item, note.Reason = "", "some are not placed as declared"
+			note.Item = "" // The partitions of a topic then share one note.
+			note.Reason = "some are not placed as declared"
 		}
-		// The key of a dropped change can still get a note about drift.
+		// Skip a key that already has a note. A Dropped note does not count, because it says nothing about the cluster.
 		if label, hasNote := lastLabel[note.Key]; !hasNote || label == Dropped {
 			lastLabel[note.Key] = Drift
 			*n = append(*n, note)
@@ -160,8 +162,8 @@ func (n *Notes) AddDrift(p, drift *plans.Plan, all bool) {
 	// Some drift shows up as an error instead of an edit, such as more partitions than are declared.
 	for _, d := range drift.Diagnostics {
 		key := plans.Key{Address: plans.Address(d.Address)}
-		isNoted := func(note Note) bool { return note.Address == key.Address && note.Label != Drift }
-		if all && IsIsolated(d) && !slices.ContainsFunc(*n, isNoted) {
+		isMergeNoteOfAddress := func(note Note) bool { return note.Address == key.Address && note.Label != Drift }
+		if all && IsIsolated(d) && !slices.ContainsFunc(*n, isMergeNoteOfAddress) {
 			*n = append(*n, Note{Key: key, Label: Drift, Reason: d.Summary})
 		}
 	}
@@ -175,7 +177,7 @@ func (n Notes) With(label Label) Notes {
 	return lists.Filter(n, func(note Note) bool { return note.Label == label })
 }
 
-// Unmet returns the job's own changes that the plan leaves undone, and the plan's exempt entries. It leaves
+// Unmet returns the entries of p.Unmet whose state is Exempt, and an entry for each of the job's own notes. It leaves
 // out the other open changes, so that earlier merges do not fail the job.
 func (n Notes) Unmet(p *plans.Plan) []plans.Unmet {
 	unmet := lists.Filter(p.Unmet, func(u plans.Unmet) bool { return u.State == plans.Exempt })

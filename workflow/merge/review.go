@@ -58,8 +58,10 @@ func (pr *PullRequest) Review(makePlan Planner) *plans.Plan {
 	comparedWith := cmp.Or(pr.Base.latest(), pr.Target)
 	r.plan.Review = &plans.Review{Blocks: config.ChangedBlocks(comparedWith.Loaded, pr.Head.Loaded)}
 	r.plan.Diagnostics = pr.withDiagnosticsOfFiles(r.plan)
+	// This comes after makePlan, so the plan still shows the broker defaults that must wait.
 	deferUnreadableLosses(changes, pr.Head, live)
-	r.listKeys(slices.Concat(changes, r.releasedLosses(pr, changes, makePlan)))
+	released := r.releasedLosses(pr, changes, makePlan) // Earlier merges have left these pending. See review_pending.go.
+	r.listKeys(slices.Concat(changes, released))
 	r.warnOfClients(makePlan)
 	r.warnOfChanges(changes)
 	r.warnOfBase(pr, changes)
@@ -115,18 +117,19 @@ type reviewer struct {
 // planning from it would show a loss that cannot happen. lossOf uses the value in the base instead. Harmful
 // adoptions (see adoption.go) are not planned either.
 func (r *reviewer) planAnyway(c *change) {
-	conflicts := c.conflict != ""
-	conflictCanDeleteRecords := conflicts && c.setsLimit()
+	hasConflict := c.conflict != ""
+	conflictCanDeleteRecords := hasConflict && c.setsLimit()
 	if c.isHarmfulAdoption || conflictCanDeleteRecords {
 		return
 	}
-	needsNoTopic := c.Field == plans.FieldValue // This is a plain value, such as a quota.
-	hasResourceToChange := !r.lacksTopic(c) || needsNoTopic
+	isPlainValue := c.Field == plans.FieldValue // A quota is an example.
+	isOfLiveTopic := !r.lacksTopic(c)
+	hasResourceToChange := isOfLiveTopic || isPlainValue
 	mayStopWaiting := c.verdict == waits && (c.target.isDeclared() || hasResourceToChange)
-	mayStopConflicting := conflicts && hasResourceToChange && c.Field != plans.FieldExists
+	mayStopConflicting := hasConflict && hasResourceToChange && c.Field != plans.FieldExists
 	if mayStopWaiting || mayStopConflicting {
 		c.verdict = writes
-		c.Closed = nil
+		c.Closed = nil // For a replication factor, judgeFactor has closed the partitions that conflict. Open them again.
 	}
 }
 
@@ -174,7 +177,7 @@ func (r *reviewer) isListed(c *change, addsOrRemovesBlock, loses bool) bool {
 		return false
 	case addsOrRemovesBlock && c.Field != plans.FieldExists:
 		// The block's line stands for its settings, except for those that change a topic which already exists.
-		isEmptyRule := c.target.own == "{}"
+		isEmptyRule := c.target.own == "{}" // This is the JSON of placement rules that the block does not set.
 		return c.verdict == writes && !r.lacksTopic(c) && !isEmptyRule
 	}
 	return true
@@ -205,7 +208,7 @@ func (r *reviewer) followsUnmanagedBlock(c *change) bool {
 	return isUndeclared && isPlacement && isGainedOrLost
 }
 
-// lacksTopic reports whether the snapshot lacks the topic of a change.
+// lacksTopic reports whether the snapshot lacks the topic of a change. It is also true if the key is not a topic's.
 func (r *reviewer) lacksTopic(c *change) bool { return r.live.Topic(topicOf(c.Key)) == nil }
 
 // declaredWords words the old and the new declaration of a change. A side on which the key is not declared is "".
@@ -307,6 +310,7 @@ func (r *reviewer) warnOfBase(pr *PullRequest, changes []*change) {
 
 // checkNextJob reports edits that would stop all later jobs: a missing cluster_id, or a change to another journal.
 func (r *reviewer) checkNextJob(pr *PullRequest) {
+	// Only a configuration with several clusters needs a cluster_id.
 	lacksID := func(d *config.Desired) bool { return len(d.Identities) > 1 && d.Identity().ID == "" }
 	base, head := pr.Base.latest(), pr.Head.Desired
 	// CI jobs can only be applying merges already if the base branch has a configuration.

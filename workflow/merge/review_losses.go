@@ -33,9 +33,9 @@ func (r *reviewer) lossOf(c *change) string {
 	if !r.isAllowed(c) && r.declaresFixByHand(c) {
 		return ""
 	}
-	_, isPlainValue := c.Address.Entity()
+	_, isInValueBlock := c.Address.Entity() // The key is a value or the consent of a block such as broker_defaults.
 	switch {
-	case isPlainValue:
+	case isInValueBlock:
 		return r.inheritedLoss(c)
 	case c.deletesTopic() && r.mayHaveRecords(c):
 		return allRecords
@@ -48,8 +48,8 @@ func (r *reviewer) lossOf(c *change) string {
 }
 
 // mayHaveRecords reports whether the topic that a change deletes can have records. A topic that is in neither
-// the base nor the snapshot can still be created before the merge. Such a topic counts if its block has
-// consent such as max_bytes.
+// the base nor the snapshot can still be created before the merge. Such a topic counts only if its absent_topic
+// block allows deleting records, for example with max_bytes.
 func (r *reviewer) mayHaveRecords(c *change) bool {
 	for key := range r.head.topicValues(topicOf(c.Key)) {
 		if key.Field == plans.FieldConsent {
@@ -76,7 +76,7 @@ func (r *reviewer) configLoss(c *change) string {
 	transition := r.transition(before, after)
 	loss := transition.Loss(c.Item).String()
 	mayElectUncleanly := c.Item == state.UncleanElection && !transition.After.Is(c.Item, false)
-	if mayElectUncleanly && r.isAllowed(c) {
+	if mayElectUncleanly && r.isAllowed(c) { // Partitions can go offline after the snapshot, and the consent covers them.
 		return cmp.Or(loss, "the newest records of partitions that are offline at the merge")
 	}
 	return loss
@@ -131,6 +131,7 @@ func (r *reviewer) pendingConfigLosses(live *state.Topic, block *config.Topic) s
 // transition returns how a topic's configs change from its old declaration to its new one. Inherited values
 // and partitions come from the snapshot.
 func (r *reviewer) transition(before, after *config.Topic) plans.ConfigTransition {
+	// t is the topic as the old declaration leaves it. Of the live overrides, it keeps those that ballast does not manage.
 	t := &state.Topic{Name: before.Name, Config: map[string]state.ConfigValue{}}
 	if live := r.live.Topic(before.Name); live != nil {
 		t.Partitions = live.Partitions
@@ -189,8 +190,8 @@ func (r *reviewer) inheritedLoss(c *change) string {
 	}
 	var losses []string
 	for _, v := range written.Values {
-		wasPending := !r.editsDefault(plans.ValueKey(entity, v.Name))
-		isNewlyAllowed := givesConsent && wasPending && block.AllowDataLoss.Allows(v.Name, v.After)
+		isFromEarlierMerge := !r.editsDefault(plans.ValueKey(entity, v.Name))
+		isNewlyAllowed := givesConsent && isFromEarlierMerge && block.AllowDataLoss.Allows(v.Name, v.After)
 		if len(v.Losses) > 0 && (v.Name == c.Item || isNewlyAllowed) {
 			losses = append(losses, v.LossWords())
 		}
@@ -226,8 +227,8 @@ func (r *reviewer) writtenDefaults(entity state.Entity, withPending bool) plans.
 
 // editsDefault reports whether the pull request sets, changes or removes a default.
 func (r *reviewer) editsDefault(key plans.Key) bool {
-	isEverSet := r.base.value(key).own.Text() != nil || r.head.value(key).own.Text() != nil
-	return isEverSet && differs(key, r.base, r.head)
+	isSetOnEitherSide := r.base.value(key).own.Text() != nil || r.head.value(key).own.Text() != nil
+	return isSetOnEitherSide && differs(key, r.base, r.head)
 }
 
 // withLaterTopics returns the snapshot, with a placeholder for the topics that are created after it was taken.
@@ -256,12 +257,13 @@ func (r *reviewer) declaresFixByHand(c *change) bool {
 		return false
 	}
 	applied := r.applied()
-	return applied != nil && !differs(c.Key, applied, r.base)
+	wasBaseValueApplied := applied != nil && !differs(c.Key, applied, r.base)
+	return wasBaseValueApplied
 }
 
 // checkConsent adds an error to the plan for each config or default that deletes records without consent. It
-// warns if the base already had the line that gives the consent. If that line uses a variable, it can allow a
-// new value without being edited.
+// warns if the base already had the line that gives the consent. It compares the text of that line, because a line
+// that uses a variable can allow a new value without being edited.
 func (r *reviewer) checkConsent() {
 	losing := lists.Filter(r.plan.Review.Keys, func(k plans.KeyChange) bool {
 		return k.Loss != "" && (k.Field == plans.FieldConfig || k.Field == plans.FieldValue)
@@ -276,7 +278,7 @@ func (r *reviewer) checkConsent() {
 		given := r.head.consentAt(address)
 		for _, k := range keys {
 			if !given.Allows(k.Item, needed.Values[k.Item]) {
-				r.refuseLoss(k, needed)
+				r.reportMissingConsent(k, needed)
 			}
 		}
 		if !given.Covers(needed) {
@@ -316,8 +318,9 @@ func (r *reviewer) checkUnexpectedLosses(changes []*change) {
 	}
 }
 
-// refuseLoss adds the error for a key that deletes records. needed is the consent for all such keys of its block.
-func (r *reviewer) refuseLoss(k plans.KeyChange, needed config.Consent) {
+// reportMissingConsent adds the error for a key that deletes records. The argument needed is the consent for all such
+// keys of its block.
+func (r *reviewer) reportMissingConsent(k plans.KeyChange, needed config.Consent) {
 	summary := fmt.Sprintf("%s would delete %s", k.Item, k.Loss)
 	if name := topicOf(k.Key); name != "" {
 		summary = fmt.Sprintf("Topic %q would lose %s", name, k.Loss)
@@ -359,7 +362,7 @@ func (d *declarations) consentTexts() func(plans.Address) string {
 	textsByLine := map[file]map[int]string{} // Each file is parsed once.
 	return func(address plans.Address) string {
 		key := consentKey(address)
-		version := d.source(key, value{})
+		version := d.source(key, value{}) // Only ACLs need the second argument.
 		if version == nil {
 			return ""
 		}

@@ -38,9 +38,9 @@ func (r *reviewer) releasedLosses(pr *PullRequest, changes []*change, makePlan P
 		name := topicOf(c.Key)
 		isOfBrokerDefaults := name == "" // Any topic can inherit them.
 		isAffected := func(t state.Topic) bool { return isOfBrokerDefaults || name == t.Name }
-		wasInTheWay := func(o obstacle) bool { return o.address == "" || o.address == c.Address }
+		blocksChange := func(o obstacle) bool { return o.address == "" || o.address == c.Address } // "" is the whole plan.
 		repairsDeclaration := slices.ContainsFunc(newlyReadable, isAffected)
-		removesObstacle := slices.ContainsFunc(removedObstacles, wasInTheWay)
+		removesObstacle := slices.ContainsFunc(removedObstacles, blocksChange)
 		return repairsDeclaration || removesObstacle
 	})
 }
@@ -108,8 +108,8 @@ func (r *reviewer) outstandingLosses(pr *PullRequest) (outstanding []*change) {
 	return outstanding
 }
 
-// warnOfClients warns of the clients that a released loss affects. It makes a separate plan, because the
-// review's plan lacks the pending change.
+// warnOfClients warns of the clients that are affected once the pull request lets a pending change delete records.
+// It makes a separate plan, because the review's plan lacks the pending change.
 func (r *reviewer) warnOfClients(makePlan Planner) {
 	var keys []plans.Key
 	var addresses []plans.Address
@@ -121,8 +121,8 @@ func (r *reviewer) warnOfClients(makePlan Planner) {
 		if k.Field == plans.FieldConfig {
 			continue // This loss is not released: the pull request's own diff has the change that causes it.
 		}
-		unplanned := slices.DeleteFunc(r.keysThatDelete(topic), r.plan.Scope.HasKey)
-		keys = append(keys, unplanned...)
+		outsideScope := slices.DeleteFunc(r.keysThatDelete(topic), r.plan.Scope.HasKey)
+		keys = append(keys, outsideScope...)
 		addresses = append(addresses, k.Address)
 	}
 	if len(keys) == 0 {

@@ -56,6 +56,7 @@ func (pr *PullRequest) ReviewAfterJob(assumed *state.Snapshot, afterJob, beforeJ
 	// A plan without errors can be saved and applied, so leave out the steps whose errors become warnings.
 	after.unplanned = lists.Set(lists.Map(uncertain, addressOf))
 	p = after.Review(afterJob)
+	// The review checks consent even for changes that it does not plan, so those errors are back. Remove them.
 	p.Diagnostics = slices.DeleteFunc(p.Diagnostics, func(d diag.Diagnostic) bool {
 		return diag.IsError(d) && d.Code == "data_loss" && after.unplanned[addressOf(d)]
 	})
@@ -69,16 +70,17 @@ func (pr *PullRequest) ReviewAfterJob(assumed *state.Snapshot, afterJob, beforeJ
 	return p
 }
 
-// uncertainErrors returns the errors of a review that disappear if the head is compared with the last applied
-// commit. A change that deletes records still needs consent, unless it only restores the last applied value.
+// uncertainErrors returns the errors of the review p that would not occur if one job applied the earlier merges
+// together with the pull request. The errors of a block that deletes records stay certain, so that it still needs
+// consent. The exception is a change that only restores the last applied value.
 func (pr *PullRequest) uncertainErrors(p *plans.Plan, beforeJob Planner) []diag.Diagnostic {
 	applied := pr.appliedDeclarations()
 	if applied == nil {
 		return nil
 	}
-	together := *pr
-	together.Base = applied.versions
-	isCertain := addressesWithErrors(together.Review(beforeJob))
+	withEarlierMerges := *pr
+	withEarlierMerges.Base = applied.versions
+	isCertain := addressesWithErrors(withEarlierMerges.Review(beforeJob))
 	head := declare(Versions{pr.Head})
 	for _, k := range p.Review.Keys {
 		deletesRecords := k.Loss != ""

@@ -30,7 +30,8 @@ const maxSkipped = 200
 type Skipped struct {
 	// steps has the changes of each key from commit to commit, the oldest first.
 	steps map[plans.Key][]step
-	// last has the declarations of the head. A part with errors comes from the latest commit in which it had none.
+	// last has the declarations of the head. A part with errors comes from the latest commit in which it had none,
+	// even a skipped one. The argument head of the methods below takes such a part from an applied commit instead.
 	last *declarations
 	// unread counts the commits that were beyond maxSkipped, or that would have cost too much.
 	unread int
@@ -100,18 +101,18 @@ func (s *Skipped) changes(others []*change, head *declarations, live *state.Snap
 	var skipped []*change
 	covered := coveredKeys(others)
 	for _, key := range slices.SortedFunc(maps.Keys(s.steps), plans.Key.Compare) {
-		// If the key's block has errors in the head, the merge that corrects them will apply this step.
-		awaitsRepair := differs(key, s.last, head) && len(s.steps[key]) == 1
+		isHiddenByErrors := differs(key, s.last, head) // The key's block has errors in the head.
+		// The merge that corrects the errors will apply a single step. Of several steps, one can have undone another.
+		awaitsRepair := isHiddenByErrors && len(s.steps[key]) == 1
 		if covered[key] || awaitsRepair || isSettingOfMissingTopic(key, live) {
 			continue
 		}
 		if note := cmp.Or(s.missedUndo(key, head, live), s.withdrawn(key, covered, live)); note.Reason != "" {
-			last := s.lastStep(key)
-			last.record.Opened = now.UTC()
-			wasAllowACL := last.before.acl != nil && !last.before.acl.Deny
-			failsJob := note.Own // For an ACL, only a note from missedUndo does.
-			removesGrant := failsJob && wasAllowACL
-			skipped = append(skipped, skippedChange(last.record, note, removesGrant))
+			st := s.lastStep(key)
+			st.record.Opened = now.UTC()
+			wasAllowACL := st.before.acl != nil && !st.before.acl.Deny
+			removesGrant := wasAllowACL && note.Own // For an ACL, only missedUndo sets Own.
+			skipped = append(skipped, skippedChange(st.record, note, removesGrant))
 		}
 	}
 	return skipped
@@ -124,7 +125,7 @@ func (s *Skipped) lastStep(key plans.Key) step {
 }
 
 // skippedChange returns a change that is reported with a note, and never written. If note.Own is set, the change
-// makes the job fail.
+// makes the job fail. The journal keeps it only if it removes an ALLOW rule (removesGrant) or a whole principal.
 func skippedChange(k journal.OpenChange, note Note, removesGrant bool) *change {
 	isAbsentPrincipal := k.Field == plans.FieldAbsent
 	removesAccess := removesGrant || isAbsentPrincipal
@@ -149,8 +150,8 @@ func (s *Skipped) unreadNotes() Notes {
 // commit's value. Either somebody has applied the skipped commit, or it declared what the cluster already
 // had. In all other cases, missedUndo returns the zero Note.
 func (s *Skipped) missedUndo(key plans.Key, head *declarations, live *state.Snapshot) Note {
-	last := s.lastStep(key)
-	c := last.judged(key, s.last, live)
+	undo := s.lastStep(key)
+	c := undo.judged(key, s.last, live)
 	if !c.isDue() || head.isCoveredByAbsentPrincipal(key) {
 		return Note{}
 	}
@@ -174,7 +175,7 @@ func (s *Skipped) missedUndo(key plans.Key, head *declarations, live *state.Snap
 	default:
 		return Note{}
 	}
-	return Note{Key: key, Own: true, Reason: fmt.Sprintf(format, last.commit)}
+	return Note{Key: key, Own: true, Reason: fmt.Sprintf(format, undo.commit)}
 }
 
 // mergeAgain is the advice for a declaration that was removed before it took effect.
@@ -189,11 +190,11 @@ func (s *Skipped) withdrawn(key plans.Key, covered map[plans.Key]bool, live *sta
 	}
 	isAbsentPrincipal := key.Field == plans.FieldAbsent
 	isRemoval := st.isDeletion(key) || isAbsentPrincipal
-	declares := "changes it"
+	action := "changes it"
 	if isRemoval {
-		declares = "declares it absent"
+		action = "declares it absent"
 	}
-	reason := fmt.Sprintf("commit %.12s %s, and was undone before a job applied it", st.commit, declares)
+	reason := fmt.Sprintf("commit %.12s %s, and was undone before a job applied it", st.commit, action)
 	// Only a missed removal fails the job, and only if the head does not declare the key again.
 	failsJob := isRemoval && !s.last.value(key).isDeclared()
 	return Note{Key: key, Own: failsJob, Reason: reason + ". " + mergeAgain}
@@ -227,8 +228,8 @@ func (st step) judged(key plans.Key, head *declarations, live *state.Snapshot) *
 	return c
 }
 
-// isOutstanding reports whether applying the step would still change the cluster after this run. The map has the
-// keys that the run applies or reports.
+// isOutstanding reports whether applying the step would still change the cluster after this run. The argument
+// covered marks the keys that the run applies or reports.
 func (st step) isOutstanding(key plans.Key, head *declarations, covered map[plans.Key]bool, live *state.Snapshot) bool {
 	id, isBroker := key.Address.Broker()
 	switch {
@@ -236,14 +237,15 @@ func (st step) isOutstanding(key plans.Key, head *declarations, covered map[plan
 		return keepsAccess(key, head, covered, live)
 	case isBroker:
 		isOnBroker := func(t state.Topic) bool { return t.HasReplicasOn(id) }
-		return st.after.own == on && slices.ContainsFunc(live.Topics, isOnBroker)
+		turnsFlagOn := st.after.own == on // An example is drain = true.
+		return turnsFlagOn && slices.ContainsFunc(live.Topics, isOnBroker)
 	}
 	hasLiveValue := key.CanConflict()
 	return hasLiveValue && st.judged(key, head, live).isDue()
 }
 
 // keepsAccess reports whether the principal of a key can have ALLOW rules or quotas that the head does not
-// declare, and that this run neither changes nor reports.
+// declare, and that this run neither changes nor reports. If they cannot be read, it assumes that there are some.
 func keepsAccess(key plans.Key, head *declarations, covered map[plans.Key]bool, live *state.Snapshot) bool {
 	g, _ := key.Address.Grantee()
 	if live.Access == nil || live.Access.Unreadable != "" {

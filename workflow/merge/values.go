@@ -45,7 +45,7 @@ func (d *declarations) declaresAbsent(key plans.Key) bool {
 }
 
 // isRemovedWithBlock reports whether the change removes a plain value because its whole block was removed.
-// Values of a kind with a single block, such as broker defaults, stay in the cluster instead.
+// That is how a quota is removed. If the one broker_defaults block is removed, its values stay in the cluster.
 func (c *change) isRemovedWithBlock() bool {
 	return isKnownValue(c.Key) && !c.target.isDeclared() && !entityOf(c.Key).Kind().IsSingle
 }
@@ -62,7 +62,7 @@ func (c *change) judgeValue(live *state.Snapshot) {
 	default:
 		c.compare(now.Value, target)
 	}
-	// Without a block, `apply -target` cannot overwrite the value.
+	// `apply -target` cannot overwrite a value that has no block, so tell the user how else to resolve the conflict.
 	if c.conflict != "" && c.isRemovedWithBlock() {
 		c.conflict += ". It stays, and is no longer managed. To overwrite it, first declare its block again, empty"
 	}

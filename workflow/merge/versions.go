@@ -117,7 +117,8 @@ func (v *Version) canReadGrant(acl state.ACL, block config.Grantee) bool {
 	if block.Team == topFolder {
 		return true
 	}
-	if len(v.brokenBlocks) == 0 { // This is a shortcut for the case that only whole teams have errors.
+	if len(v.brokenBlocks) == 0 {
+		// Only whole teams have errors, so it is enough to ask whether one of them owns the ACL's resource.
 		isOfBrokenTeam := v.brokenTeams.GranteeOf(acl).Team != ""
 		return !isOfBrokenTeam
 	}
@@ -155,8 +156,8 @@ func (v *Version) needsTeam(team *config.Team) bool {
 type Versions []*Version
 
 // ReadBase returns the base of a diff. It begins with the argument first. If parts of that version have
-// errors, the applied commits that fill in for them follow. lastApplied has the form of
-// state.Snapshot.LastApplied.
+// errors, the applied commits that fill in for them follow. The argument lastApplied has the last applied
+// commit, and then the older commits that fill in for it.
 //
 // The argument first is nil if its commit is unusable. The last applied commit then takes its place. If that
 // commit is unusable too, the result is empty.
@@ -352,6 +353,7 @@ func (c *combination) addPrincipal(v *Version, p config.Principal) {
 		isRevoked := isAbsent && !acl.Deny
 		return c.versions.ofGrant(acl, block) == v && !isRevoked
 	})
+	// A case that does not return adds the block.
 	switch {
 	case p.Broken: // A block with errors is added only if no version can take its place.
 		if readable := c.versions.ofBlock(block); readable != nil {
@@ -385,7 +387,7 @@ func (c *combination) unknownIn(head *Version) (addresses []plans.Address) {
 			addresses = append(addresses, plans.TeamAddress(team.Name))
 		}
 	}
-	for _, name := range c.Broken {
+	for _, name := range c.Broken { // Broken also has new blocks with errors, whose topics an earlier version can read.
 		if c.versions.ofTopic(name) == nil && head.canReadTopic(name) {
 			addresses = append(addresses, plans.TopicAddress(name))
 		}

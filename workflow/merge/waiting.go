@@ -29,6 +29,7 @@ func deferUnreadable(changes []*change, head *declarations) {
 	}
 }
 
+// hasErrors is the Reason of the changes that deferUnreadable makes wait.
 const hasErrors = "its declaration, or the folder of its team, has errors"
 
 // awaitsRepair reports whether the change of an ACL must wait, because another block that can declare the
@@ -70,9 +71,9 @@ func (v *Version) mentions(g config.Grantee) bool {
 	})
 }
 
-// closeWithoutOldValue refuses or drops the changes whose old declaration has errors in every version. Without the old
-// value, a difference from the cluster could also be a fix by hand. Changes of a topic that does not exist
-// yet are kept, since there is nothing to overwrite.
+// closeWithoutOldValue keeps a change from being written if its old declaration has errors in every version. Without
+// the old value, a difference from the cluster could also be a fix by hand. Changes of a topic that does not exist
+// yet are still written, since there is nothing to overwrite.
 func closeWithoutOldValue(changes []*change, live *state.Snapshot) {
 	for _, c := range changes {
 		isOldValueKnown := c.oldVersion != nil

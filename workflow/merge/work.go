@@ -97,8 +97,8 @@ func (w *work) addStep(s *plans.Step) {
 	}
 }
 
-// addAbsent adds a step about a principal to the requests that an absent_principal block for it would wait
-// for.
+// addAbsent also lists a step under the key of an absent_principal block for its principal. The change of such a
+// block is done only once all steps about that principal have succeeded.
 func (w *work) addAbsent(principal string, s *plans.Step) {
 	key := plans.AbsentKey(principal)
 	w.requests[key] = append(w.requests[key], journal.StepRequest(s))
@@ -128,7 +128,7 @@ func (w *work) addBalance(e *plans.Edit) {
 // start records in the change that a plan is about to apply it. It also adds the new value to those that the
 // change expects in the cluster, because a run can be killed after the write and before recording it.
 func (c *change) start(w *work, head *declarations) {
-	c.Reason = w.unfinished[c.Key]
+	c.Reason = w.unfinished[c.Key] // This is "" if the plan applies all of the change.
 	willFinish := c.Reason == ""
 	c.Awaits = w.requestsFor(c)
 	// The keys of brokers and of the balance have no requests, so only their edits show that the plan works on them.

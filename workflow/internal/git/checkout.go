@@ -294,9 +294,9 @@ func (c *Checkout) Contains(ctx context.Context, commit string) (bool, error) {
 	return err == nil, err
 }
 
-// CheckAncestor returns nil if a commit is the head or one of its ancestors. Otherwise the error wraps
-// merge.ErrUnusableCommit, unless git has failed, or the checkout is shallow and more history could help. The commit
-// can be untrusted input, such as a value from the journal.
+// CheckAncestor returns nil if a commit is the head or one of its ancestors. If it is certainly neither, the error
+// wraps merge.ErrUnusableCommit. Any other error means that git has failed, or that the checkout is too shallow to
+// tell. The commit can be untrusted input, such as a value from the journal.
 func (c *Checkout) CheckAncestor(ctx context.Context, commit string) error {
 	switch {
 	case commit == c.Head:

@@ -88,19 +88,19 @@ func (h *History) HasMoved(ctx context.Context, commit, dir string) (bool, error
 func (h *History) EarlierLabel(ctx context.Context, commit, dir string) (label string, found bool, err error) {
 	headBlocks := h.Latest.Desired.Identities
 	own := h.Latest.Desired.Identity()
-	before, err := h.clusters(ctx, commit, h.Dir)
-	inHeadDir, wasInHeadDir := headBlocks.Match(own, before)
+	earlierBlocks, err := h.clusters(ctx, commit, h.Dir)
+	blockInHeadDir, wasInHeadDir := headBlocks.Match(own, earlierBlocks)
 	if err != nil || dir == h.Dir {
-		return inHeadDir.Label, wasInHeadDir, err
+		return blockInHeadDir.Label, wasInHeadDir, err
 	}
 	removed, err := h.removedClusters(ctx, commit, dir)
-	inOtherDir, hasLeft := headBlocks.Match(own, removed)
-	keepsLabel := inOtherDir.Label == own.Label
-	keepsID := own.ID != "" && inOtherDir.ID == own.ID
+	blockInOtherDir, hasLeft := headBlocks.Match(own, removed)
+	keepsLabel := blockInOtherDir.Label == own.Label
+	keepsID := own.ID != "" && blockInOtherDir.ID == own.ID
 	// Two directories can manage one cluster under different labels. Deleting one of them must not count as a move to
 	// the other. So the id proves nothing if the head's directory already had the cluster.
 	isSameBlock := keepsLabel || (keepsID && !wasInHeadDir)
-	return inOtherDir.Label, hasLeft && isSameBlock, err
+	return blockInOtherDir.Label, hasLeft && isSameBlock, err
 }
 
 // removedClusters returns the cluster blocks that a directory has in a commit, but not in the head.
@@ -159,15 +159,17 @@ func (h *History) Find(ctx context.Context, commit, lastApplied string) (dir str
 		return h.Dir, err
 	}
 	matching, possible, err := h.earlierDirs(ctx, commit)
+	// A cluster block without a label can match the unlabeled block of an unrelated directory.
+	hasLabel := h.Latest.Desired.Cluster.Name != ""
 	switch {
 	case err != nil:
 		return "", err
-	case len(matching) == 1 && h.Latest.Desired.Cluster.Name != "":
+	case len(matching) == 1 && hasLabel:
 		return matching[0], nil
 	case len(matching)+len(possible) > 0:
 		return "", merge.Unusable("it is unknown which cluster block of commit %.12s has become this one. "+
 			"It can be one in %q", commit, slices.Concat(matching, possible)[0])
-	case lastApplied != "" && files.isEmpty():
+	case lastApplied != "" && files.isEmpty(): // It has been applied before, so the configuration is not new.
 		return "", merge.Unusable("commit %.12s has no configuration in %q", commit, h.Dir)
 	}
 	return h.Dir, nil

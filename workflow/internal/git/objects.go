@@ -66,6 +66,7 @@ func (c *Checkout) tree(ctx context.Context, commit, dir string) (*tree, error) 
 		o := object{Entry: hclfile.Entry{Name: path.Base(name), Type: entryTypes[mode]}, id: id}
 		// Folders and missing objects have no size. A missing object causes an error when it is read.
 		o.Size, _ = strconv.ParseInt(size, 10, 64)
+		// ls-tree prints paths from the repository's root, and also lists the folders above dir. Those are skipped.
 		if name == dir {
 			t.objects["."] = o
 		} else if within, isBelow := strings.CutPrefix(name, dir+"/"); isBelow || isRoot {

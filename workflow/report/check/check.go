@@ -167,18 +167,18 @@ func newBrokers(s *state.Snapshot, declared []config.Broker) brokers {
 		}
 		all[b.ID] = entry
 	}
-	for _, d := range declared {
-		b, known := all[d.ID]
+	for _, block := range declared {
+		b, known := all[block.ID]
 		if !known {
 			continue
 		}
-		b.rack = cmp.Or(b.rack, d.Rack)
+		b.rack = cmp.Or(b.rack, block.Rack)
 		answers := b.alive && b.noAnswer == nil
-		if d.Dead && !answers {
+		if block.Dead && !answers {
 			b.isLost = true
 			b.alive = false
 		}
-		all[d.ID] = b
+		all[block.ID] = b
 	}
 	return all
 }
@@ -223,8 +223,8 @@ func sortedSet[T cmp.Ordered](list []T) []T {
 func (c checker) stopsOnlyUnusedNodes() bool {
 	loads := c.Snapshot.Loads()
 	hasReplicas := slices.ContainsFunc(c.stopping, func(id state.BrokerID) bool { return loads[id].Replicas > 0 })
-	votes := slices.ContainsFunc(c.Snapshot.Voters, func(v state.Voter) bool { return c.stops(v.ID) })
-	return len(c.stopping) > 0 && !hasReplicas && !votes
+	hasVote := slices.ContainsFunc(c.Snapshot.Voters, func(v state.Voter) bool { return c.stops(v.ID) })
+	return len(c.stopping) > 0 && !hasReplicas && !hasVote
 }
 
 // unfinishedDrains names what the draining brokers still hold.
@@ -335,8 +335,8 @@ func (c checker) deadBrokerFindings() (reasons, warnings []Finding) {
 	return []Finding{f}, nil
 }
 
-// quorumFindings judges the KRaft quorum. Any voter that is down or lags fails a check of the present health. The
-// check of a stop fails only without a majority, and warns of such voters.
+// quorumFindings judges the KRaft quorum. If nothing stops, any voter that is down or lags fails the check. If nodes
+// stop, such a voter is only a warning, and the check fails only if the quorum would lose its majority.
 func (c checker) quorumFindings() (reasons, warnings []Finding) {
 	lost := c.lostQuorum()
 	if len(c.stopping) > 0 {
@@ -403,8 +403,8 @@ func (c checker) unreadFindings(unread []state.Unread) (needed, notNeeded []Find
 	return describe(neededParts), describe(otherParts)
 }
 
-// isCoveredElsewhere reports whether an unread part needs no finding of its own, because its broker is silent. Unless
-// such a broker is about to stop, it is either declared dead, or missingBrokers reports it.
+// isCoveredElsewhere reports whether an unread part belongs to a broker that does not answer and is not about to stop.
+// Such a part needs no finding of its own, because missingBrokers already judges that broker.
 func (c checker) isCoveredElsewhere(u state.Unread) bool {
 	if u.What == state.PartMetadata {
 		return false // The whole verdict rests on the metadata.
@@ -426,7 +426,7 @@ func (c checker) needs(u state.Unread) bool {
 	case state.PartGroups, state.PartGroupOffsets, state.PartGroupMembers, state.PartOffsets:
 		return false
 	case state.PartTopicConfig:
-		return false // The method outage already fails the check for each partition whose min ISR is unknown.
+		return false // checker.outage already fails the check for each partition whose min ISR is unknown.
 	case state.PartLogDirs:
 		// Log dirs prove that a broker runs, and reveal topics that the metadata hides. Neither can be expected
 		// from a broker that does not answer and is about to stop anyway.

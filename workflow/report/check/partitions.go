@@ -67,10 +67,11 @@ func (c checker) partitionFindings() (reasons, accepted []Finding) {
 	byCode := map[Code][]state.TopicPartition{}
 	for i := range c.Snapshot.Topics {
 		t := &c.Snapshot.Topics[i]
-		// If the cluster does not list its moves, replicas beyond the replication factor are assumed to belong to a move.
-		factor := 0 // 0 means that no such assumption is made.
+		// If the cluster does not list its moves, a replica that a move is adding looks like one that lags. So a
+		// partition does not count as lagging there if as many replicas are in sync as the topic's factor asks for.
+		inferredFactor := 0 // It is 0 if the cluster lists its moves, or if the factor is unknown.
 		if c.Snapshot.Lacks(state.ListReassignmentsAPI) {
-			factor = c.Snapshot.HostedFactor(t)
+			inferredFactor = c.Snapshot.HostedFactor(t)
 		}
 		for j := range t.Partitions {
 			p := &t.Partitions[j]
@@ -78,7 +79,7 @@ func (c checker) partitionFindings() (reasons, accepted []Finding) {
 			if code := c.outage(t, p); code != "" {
 				byCode[code] = append(byCode[code], name)
 			}
-			isFullyReplicated := factor > 0 && len(c.inSync(p)) >= factor
+			isFullyReplicated := inferredFactor > 0 && len(c.inSync(p)) >= inferredFactor
 			if !isFullyReplicated && c.lags(p) {
 				byCode[Lagging] = append(byCode[Lagging], name)
 			}
@@ -109,10 +110,10 @@ func (c checker) outage(t *state.Topic, p *state.Partition) Code {
 	inSyncAfter := state.Without(inSync, c.stopping)
 	replicasAfter := state.Without(p.Replicas, c.stopping)
 
-	// A partition cannot survive if too few replicas remain even though all of them are in sync.
-	// Options.Accept covers only this case. It does not cover an outage for which a replica that is out of
-	// sync is partly to blame.
-	cannotSurvive := len(replicasAfter) < needed && len(inSyncAfter) == len(replicasAfter)
+	// If all remaining replicas are in sync and are still too few, waiting cannot help. Options.Accept covers only
+	// such an outage.
+	allRemainingAreInSync := len(inSyncAfter) == len(replicasAfter)
+	cannotSurvive := len(replicasAfter) < needed && allRemainingAreInSync
 	isAccepted := wildcard.MatchAny(c.accept, t.Name)
 	clusterOffersMinISR := !c.Snapshot.LacksConfig(state.MinISRConfig)
 	// Several cases can hold at once. An accepted outage comes first, then outages now, then those after the stop.
@@ -137,7 +138,7 @@ func (c checker) outage(t *state.Topic, p *state.Partition) Code {
 	return ""
 }
 
-// inSync returns the replicas that can lead a partition, in the order of its list.
+// inSync returns the replicas that can lead a partition, in the order of its replica list.
 func (c checker) inSync(p *state.Partition) (list []state.BrokerID) {
 	for _, id := range p.Replicas {
 		if c.brokers[id].alive && slices.Contains(p.ISR, id) && !slices.Contains(p.Offline, id) {

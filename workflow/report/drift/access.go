@@ -50,24 +50,25 @@ type UndeclaredPrincipal struct {
 // team's resources. For example, team shop declares User:shop, and somebody lets that user read a topic of team pay.
 // That ACL is drift of team pay. No plan revokes it, because shop's folder must not affect pay's resources.
 func (r *Report) AddUndeclaredAccess(d *config.Desired, s *state.Snapshot, targets []string) {
-	folders := map[string][]string{}
+	foldersOf := map[string][]string{} // For each principal, the folders whose files declare it.
 	for _, p := range d.Principals {
-		folders[p.Name] = append(folders[p.Name], p.Folder)
+		foldersOf[p.Name] = append(foldersOf[p.Name], p.Folder)
 	}
 	isTargeted := matcherOf(d, targets)
 	r.Principals = undeclaredPrincipals(d, s.Access)
 	for i := range r.Principals {
 		p := &r.Principals[i]
-		declaredIn, isDeclared := folders[p.Principal]
+		declaredIn, isDeclared := foldersOf[p.Principal]
 		p.Vital = p.Vital || isDeclared
 		isTargetedTeam := func(team string) bool {
 			return isTargeted(plans.AccessAddress(config.Grantee{Principal: p.Principal, Team: team}))
 		}
 		if isDeclared {
+			// The ACLs that reach a team leave Principals, so that none is listed there and as drift.
 			p.ACLs = r.addCrossTeamGrants(d, p, declaredIn, isTargetedTeam)
 		}
 		if !isTargetedTeam(p.Team) {
-			p.ACLs = nil
+			p.ACLs = nil // An entry without ACLs is dropped below.
 		}
 	}
 	r.Principals = slices.DeleteFunc(r.Principals, func(p UndeclaredPrincipal) bool { return len(p.ACLs) == 0 })
@@ -124,8 +125,9 @@ func crossTeamGrant(acl state.ACL, team, owner string) Item {
 	return Item{Kind: ACLSurplus, Principal: acl.Principal, Team: team, Detail: detail, acl: acl}
 }
 
-// undeclaredPrincipals returns a sorted list of the principals whose ACLs no block manages. It leaves out
-// ballast's own principal, and teams with errors. It returns nil if the ACLs are unknown.
+// undeclaredPrincipals returns the ACLs that no block manages, in one sorted entry per principal and owning team.
+// A principal that one team declares can thus have an entry for its ACLs on another team's resources.
+// It leaves out ballast's own principal, and teams with errors. It returns nil if the ACLs are unknown.
 func undeclaredPrincipals(d *config.Desired, live *state.Access) []UndeclaredPrincipal {
 	if live == nil || live.Unreadable != "" {
 		return nil

@@ -21,13 +21,13 @@ func servesOnlyBrokers(topic string, a *plans.Assignment) bool {
 	return lists.All(a.ChargedTo(topic), plans.Address.IsBroker)
 }
 
-// onlyReordersFollowers reports whether an assignment changes neither the brokers nor the leader. A finished demotion
-// can leave such a difference, because it does not reorder the followers of a moving partition.
+// onlyReordersFollowers reports whether an assignment keeps the brokers and the leader, as in [1 2 3] to [1 3 2].
+// A finished demotion can leave that to do, because it does not reorder the followers of a moving partition.
 func onlyReordersFollowers(a *plans.Assignment) bool {
 	return state.SameSet(a.Before, a.After) && a.Before[0] == a.After[0] && a.LeaderBefore == a.LeaderAfter
 }
 
-// unfinishedDrains returns an item for each broker that partitions must still leave.
+// unfinishedDrains returns an item for each broker whose block still needs partitions reassigned, such as for a drain.
 func unfinishedDrains(p *plans.Plan) (items []Item) {
 	type work struct {
 		partitions int
@@ -36,7 +36,7 @@ func unfinishedDrains(p *plans.Plan) (items []Item) {
 		// isLasting is false if only the order of followers differs.
 		isLasting bool
 	}
-	left := map[plans.Address]*work{}
+	workLeft := map[plans.Address]*work{} // The key is the block that asks for the work.
 	for _, c := range p.Changes {
 		for _, a := range c.Assignments {
 			if a.EndsDemotion() {
@@ -44,10 +44,10 @@ func unfinishedDrains(p *plans.Plan) (items []Item) {
 			}
 			distinctCauses := slices.Compact(slices.Sorted(slices.Values(a.Causes)))
 			for _, cause := range distinctCauses {
-				if left[cause] == nil {
-					left[cause] = &work{topics: map[string]bool{}}
+				if workLeft[cause] == nil {
+					workLeft[cause] = &work{topics: map[string]bool{}}
 				}
-				w := left[cause]
+				w := workLeft[cause]
 				w.isLasting = w.isLasting || !onlyReordersFollowers(&a)
 				w.partitions++
 				w.bytes += a.CopySize().Bytes
@@ -57,7 +57,7 @@ func unfinishedDrains(p *plans.Plan) (items []Item) {
 	}
 	for _, b := range p.Brokers {
 		address := plans.BrokerAddress(b.ID)
-		w := left[address]
+		w := workLeft[address]
 		if w == nil {
 			continue
 		}
@@ -87,19 +87,20 @@ func toFinish(command phrase.Command) []diag.Remedy {
 	return []diag.Remedy{{Purpose: "To finish", Command: command}}
 }
 
-// SuggestRepairs suggests one command that repairs all dead brokers, so that the most urgent partitions move first. It
-// also adds the dead brokers to the commands for other drains. Otherwise a partition would keep its replica on a dead
-// broker, and its move would have to wait.
+// SuggestRepairs adds all dead brokers to the command that is suggested for each drain.
+//
+// The dead brokers thus share one command, which moves the most urgent partitions first. The drain of a live broker
+// needs them too: a move that keeps a replica on a dead broker would have to wait.
 func (r *Report) SuggestRepairs(d *config.Desired) {
-	hasCommand := func(item Item) bool { return item.Kind == Drain && item.Remedies != nil }
+	isDrainWithCommand := func(item Item) bool { return item.Kind == Drain && item.Remedies != nil }
 	var dead []state.BrokerID
-	for _, item := range lists.Filter(r.Durable, hasCommand) {
+	for _, item := range lists.Filter(r.Durable, isDrainWithCommand) {
 		if d.DeclaredBroker(*item.Broker).Dead {
 			dead = append(dead, *item.Broker)
 		}
 	}
 	for i, item := range r.Durable {
-		if hasCommand(item) {
+		if isDrainWithCommand(item) {
 			brokers := state.Union(slices.Clone(dead), *item.Broker)
 			r.Durable[i].Remedies = toFinish(phrase.ApplyBrokersCommand(brokers...))
 			r.Durable[i].Remedies[0].Repairs = slices.Contains(dead, *item.Broker)
@@ -111,10 +112,10 @@ func (r *Report) SuggestRepairs(d *config.Desired) {
 // apply has left unfinished. The argument is the plan of that apply.
 func (r *Report) SuggestResume(stopped *plans.Plan) {
 	for i, item := range r.Durable {
-		isRepair := slices.ContainsFunc(item.Remedies, func(r diag.Remedy) bool { return r.Repairs })
+		isRepair := slices.ContainsFunc(item.Remedies, func(remedy diag.Remedy) bool { return remedy.Repairs })
 		canFinish := item.unmet == "" // Otherwise unmet says why no plan can finish it.
-		isPlainDrain := item.Kind == Drain && !isRepair && canFinish
-		if isPlainDrain && slices.Contains(stopped.Drains(), plans.BrokerAddress(*item.Broker)) {
+		isPlainDrain := item.Kind == Drain && !isRepair
+		if isPlainDrain && canFinish && slices.Contains(stopped.Drains(), plans.BrokerAddress(*item.Broker)) {
 			r.Durable[i].Remedies = toFinish(phrase.ResumeCommand)
 		}
 	}

@@ -28,7 +28,7 @@ func differencesOf(p *plans.Plan) []Item {
 	}
 	var moves topicMoves // The edits of one topic are consecutive. This collects the moves of the current topic.
 	for e := range p.Edits() {
-		if leavesTopic := e.Change != moves.change; leavesTopic {
+		if isPastCurrentTopic := e.Change != moves.change; isPastCurrentTopic {
 			items = append(items, moves.differences()...)
 			moves = topicMoves{change: e.Change, brokers: p.Brokers}
 		}
@@ -82,9 +82,9 @@ func isCordonUnknown(p *plans.Plan, broker plans.Address) bool {
 // differenceOf returns the difference that an edit removes, or none if it is reported elsewhere.
 func differenceOf(e *plans.Edit) []Item {
 	item := Item{Topic: e.Topic()}
-	adds := e.After == plans.Present
+	shouldExist := e.After == plans.Present // This is about a topic or a cordon.
 	switch {
-	case e.Field == plans.FieldExists && adds:
+	case e.Field == plans.FieldExists && shouldExist:
 		item.Kind, item.Detail = Missing, "the topic does not exist"
 		item.Count = e.Change.Partitions.After
 	case e.Field == plans.FieldExists:
@@ -97,7 +97,7 @@ func differenceOf(e *plans.Edit) []Item {
 	case e.Field == plans.FieldConfig:
 		item.Kind, item.Detail = Config, e.Config.DescribeDrift()
 		item.Name = e.Item
-	case e.Field == plans.FieldCordon && adds:
+	case e.Field == plans.FieldCordon && shouldExist:
 		item.Kind, item.Broker = Cordon, &e.Broker.ID
 		item.Detail = e.Address.Words() + " is not cordoned, although its block has drain = true"
 		// Operators remove cordons by hand. That does no harm by itself. If the broker then gets a replica,
@@ -179,11 +179,11 @@ func (m *topicMoves) partitionsItem(kind Kind, assignments []plans.Assignment) I
 }
 
 // describe says which rule a partition breaks, in words that follow "partition 0". It names the planned brokers only
-// for a pin. Otherwise they are the planner's choice, and no file has them.
+// if the files pin the partition to them. Other planned brokers are just the planner's choice.
 func (m *topicMoves) describe(a *plans.Assignment) string {
 	has := func(reason plans.Reason) bool { return slices.Contains(a.Reasons, reason) }
-	site, inSite := m.fullestDomain(a, func(b plans.Broker) string { return b.Site })
-	rack, inRack := m.fullestDomain(a, func(b plans.Broker) string { return b.Rack })
+	site, replicasInSite := m.fullestDomain(a, func(b plans.Broker) string { return b.Site })
+	rack, replicasInRack := m.fullestDomain(a, func(b plans.Broker) string { return b.Rack })
 	onlyReorders := state.SameSet(a.Before, a.After)
 	movesOnlyForLeader := slices.Equal(a.Reasons, []plans.Reason{plans.ReasonLeader})
 	switch { // A partition can break several rules. Only the first match is named.
@@ -191,10 +191,10 @@ func (m *topicMoves) describe(a *plans.Assignment) string {
 		return fmt.Sprintf("is on %v, declared %v", a.Before, a.After)
 	case len(a.Before) != len(a.After):
 		return fmt.Sprintf("has %s (%v), declared %d", phrase.Count(len(a.Before), "replica"), a.Before, len(a.After))
-	case has(plans.ReasonSite) && inSite > 1:
-		return fmt.Sprintf("has %d replicas in site %q (%v)", inSite, site, a.Before)
-	case has(plans.ReasonRack) && inRack > 1:
-		return fmt.Sprintf("has %d replicas in rack %q (%v)", inRack, rack, a.Before)
+	case has(plans.ReasonSite) && replicasInSite > 1:
+		return fmt.Sprintf("has %d replicas in site %q (%v)", replicasInSite, site, a.Before)
+	case has(plans.ReasonRack) && replicasInRack > 1:
+		return fmt.Sprintf("has %d replicas in rack %q (%v)", replicasInRack, rack, a.Before)
 	case has(plans.ReasonBalance):
 		return fmt.Sprintf("is on %v, so the topic is not spread evenly", a.Before)
 	case onlyReorders, movesOnlyForLeader:

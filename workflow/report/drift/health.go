@@ -27,8 +27,8 @@ var healthKinds = []struct {
 	{kind: InFlight, text: "being reassigned"},
 }
 
-// addFindings adds the temporary differences, which end without an apply. Other findings within scope become
-// warnings.
+// addFindings adds the brokers that are down, and the unhealthy or moving partitions, as temporary differences.
+// Other findings within scope become warnings.
 func (r *Report) addFindings(found []findings.Finding, s *state.Snapshot, scope plans.Scope) {
 	for _, b := range s.Brokers {
 		if !b.Alive {

@@ -38,6 +38,7 @@ func leftoverCordons(s *state.Snapshot, d *config.Desired) (items []Item) {
 		if declared.Drain || declared.Undrain {
 			continue // The plan compares the cordon of such a broker.
 		}
+		// If the broker's block declares log dirs, those can explain the cordon. Each log dir is then checked below.
 		if b.Cordoned && len(declared.LogDirs) == 0 {
 			detail := fmt.Sprintf("broker %d is cordoned, but your files do not drain it", b.ID)
 			remedies := []diag.Remedy{findings.Uncordon(b.ID)}
@@ -67,8 +68,8 @@ func mayBeMoving(s *state.Snapshot) bool {
 }
 
 // leftoverThrottles returns the throttles of single brokers and topics, unless a move or a refill could need
-// them. Only a list of throttled replicas counts as harmful: it is left from a move, and slows the
-// recovery of those replicas. A rate limits nothing without a list, and the list "*" is set on purpose.
+// them. Only a topic's list of throttled replicas counts as harmful, because it slows the recovery of those
+// replicas. The list "*" is an exception, since it is set on purpose. A broker's rate limits nothing without a list.
 func leftoverThrottles(s *state.Snapshot) (items []Item) {
 	if mayBeMoving(s) || len(temporary.RefillThrottles(s)) > 0 {
 		return nil

@@ -21,10 +21,10 @@ const (
 
 // addLogDirs adds the failed log dirs, and the plan's moves between log dirs.
 func (r *Report) addLogDirs(p *plans.Plan, s *state.Snapshot, d *config.Desired) {
-	offline := map[state.BrokerID]int{}
+	offlineReplicas := map[state.BrokerID]int{}
 	for _, partition := range s.Partitions {
 		for _, id := range partition.Offline {
-			offline[id]++
+			offlineReplicas[id]++
 		}
 	}
 	moves := map[state.BrokerID]int{}
@@ -44,10 +44,10 @@ func (r *Report) addLogDirs(p *plans.Plan, s *state.Snapshot, d *config.Desired)
 				continue
 			}
 			detail := fmt.Sprintf("log dir %q of broker %d has failed, and the broker has %s",
-				dir.Path, b.ID, phrase.Count(offline[b.ID], "offline replica"))
+				dir.Path, b.ID, phrase.Count(offlineReplicas[b.ID], "offline replica"))
 			item := Item{Kind: FailedLogDir, Broker: &b.ID, Name: dir.Path, Detail: detail}
 			isDeclaredEmpty := d.DeclaredBroker(b.ID).LogDirs.At(dir.Path).Empties()
-			isRebuilt := offline[b.ID] == 0
+			isRebuilt := offlineReplicas[b.ID] == 0
 			if isDeclaredEmpty && isRebuilt {
 				r.Transient = append(r.Transient, item)
 			} else {

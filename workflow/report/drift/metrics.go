@@ -22,13 +22,13 @@ import (
 // succeeds.
 const lastSuccess = "ballast_last_success_timestamp_seconds"
 
-// WriteMetrics writes the report in Prometheus' text format, for the node exporter. The argument success is
+// WriteMetrics writes the report in Prometheus' text format, for the node exporter. The argument succeededAt is
 // the time of the last complete report, or the zero time. Unknown values have no sample. It fails if a label
 // is invalid, or if w fails.
-func (r *Report) WriteMetrics(w io.Writer, success time.Time) error {
+func (r *Report) WriteMetrics(w io.Writer, succeededAt time.Time) error {
 	m := metrics{registry: prometheus.NewRegistry(), cluster: sanitizeLabel(cmp.Or(r.Cluster.Name, r.Cluster.ID))}
-	if !success.IsZero() {
-		m.gauge(lastSuccess, "Unix time of the last complete report.", float64(success.Unix()))
+	if !succeededAt.IsZero() {
+		m.gauge(lastSuccess, "Unix time of the last complete report.", float64(succeededAt.Unix()))
 	}
 	m.addDrift(r)
 	m.addUnread(r.Unread)
@@ -76,7 +76,8 @@ func oneIf(condition bool) float64 {
 }
 
 func (m metrics) addDrift(r *Report) {
-	m.count("ballast_drift", "1 if the cluster differs from its configuration, else 0.", oneIf(r.Drifted), r.Errored)
+	m.gaugeIfKnown("ballast_drift", "1 if the cluster differs from its configuration, else 0.",
+		oneIf(r.Drifted), r.Errored)
 	if r.Principals != nil {
 		names := map[string]bool{}
 		for _, p := range r.Principals {
@@ -126,9 +127,9 @@ func (m metrics) addUnread(list []state.Unread) {
 	}
 }
 
-// count adds a gauge for a number of problems. If the number is 0 but the cluster was read incompletely, it
+// gaugeIfKnown adds a gauge for a number of problems. If the number is 0 but the cluster was read incompletely, it
 // adds no sample, because the true number is unknown.
-func (m metrics) count(name, help string, value float64, isIncomplete bool) {
+func (m metrics) gaugeIfKnown(name, help string, value float64, isIncomplete bool) {
 	if value > 0 || !isIncomplete {
 		m.gauge(name, help, value)
 	}
@@ -136,15 +137,17 @@ func (m metrics) count(name, help string, value float64, isIncomplete bool) {
 
 func (m metrics) addPending(r *Report) {
 	var oldest int64
-	// A blocked change can still be pending in the journal. Jobs then retry it, so it counts here too.
+	// Jobs retry every change whose Cause is "pending", even one in r.Blocked. So such a change counts here too.
 	isRetried := func(c OpenChange) bool { return c.Cause == causePending }
 	pending := slices.Concat(r.Pending, lists.Filter(r.Blocked, isRetried))
 	for _, change := range pending {
 		oldest = max(oldest, change.AgeSeconds)
 	}
 	isIncomplete := r.isUnread(state.PartJournal)
-	m.count("ballast_pending_keys", "Merged changes that jobs still try to apply.", float64(len(pending)), isIncomplete)
-	m.count("ballast_pending_oldest_seconds", "Age of the oldest of them, or 0.", float64(oldest), isIncomplete)
+	m.gaugeIfKnown("ballast_pending_keys", "Merged changes that jobs still try to apply.",
+		float64(len(pending)), isIncomplete)
+	m.gaugeIfKnown("ballast_pending_oldest_seconds", "Age of the oldest of them, or 0.",
+		float64(oldest), isIncomplete)
 }
 
 func (m metrics) addHealth(r *Report) {
@@ -152,17 +155,17 @@ func (m metrics) addHealth(r *Report) {
 	for _, item := range r.Transient {
 		count[item.Kind] += float64(max(1, item.Count))
 	}
-	m.count("ballast_partitions_offline", "Partitions without a leader.",
+	m.gaugeIfKnown("ballast_partitions_offline", "Partitions without a leader.",
 		count[Offline], r.isUnread(state.PartTopic))
-	m.count("ballast_partitions_under_min_isr", "Partitions with fewer replicas in sync than min.insync.replicas.",
+	m.gaugeIfKnown("ballast_partitions_under_min_isr", "Partitions with fewer replicas in sync than min.insync.replicas.",
 		count[UnderMinISR], r.isUnread(state.PartTopic, state.PartTopicConfig))
-	m.count("ballast_partitions_under_replicated", "Partitions with a replica out of sync.",
+	m.gaugeIfKnown("ballast_partitions_under_replicated", "Partitions with a replica out of sync.",
 		count[UnderReplicated], r.isUnread(state.PartTopic))
-	m.count("ballast_partitions_in_flight", "Partitions that are being reassigned.",
+	m.gaugeIfKnown("ballast_partitions_in_flight", "Partitions that are being reassigned.",
 		count[InFlight], r.isUnread(state.PartReassignments))
-	m.count("ballast_partitions_not_preferred_led", "Partitions not led by their preferred leader.",
+	m.gaugeIfKnown("ballast_partitions_not_preferred_led", "Partitions not led by their preferred leader.",
 		count[Leader], r.isUnread(state.PartTopic))
-	m.count("ballast_brokers_dead", "Registered brokers that are not alive.",
+	m.gaugeIfKnown("ballast_brokers_dead", "Registered brokers that are not alive.",
 		count[DeadBroker], r.isUnread(state.PartFencedBrokers))
 }
 

@@ -122,6 +122,7 @@ func (p pendingChanges) willFix(item *Item) bool {
 		return p.has[plans.ACLKey(item.acl)] || p.has[plans.AbsentKey(item.Principal)]
 	case Value:
 		ownKey := plans.Key{Address: item.Address, Field: plans.FieldValue, Item: item.Name}
+		// A pending absent_principal block also removes the principal's values, such as its quotas.
 		hasPendingRemoval := func(cause plans.Address) bool {
 			return p.has[plans.Key{Address: cause, Field: plans.FieldAbsent}]
 		}
@@ -129,7 +130,7 @@ func (p pendingChanges) willFix(item *Item) bool {
 	case Cordon, Drain, LogDirMove:
 		return p.movesFor[plans.BrokerAddress(*item.Broker)]
 	case Placement, Order:
-		// Moves for balance are never drift, so they need no pending change.
+		// Each block that asks for the moves must have a pending change. Balance needs none, because it is never drift.
 		isCovered := func(cause plans.Address) bool { return p.movesFor[cause] || cause == plans.BalanceAddress }
 		return len(item.causes) > 0 && lists.All(item.causes, isCovered)
 	case Throttle, LowMinISR, FailedLogDir:

@@ -67,8 +67,8 @@ type Report struct {
 	isStanding map[string]bool
 	// withLogDirs has the brokers with several log dirs or a failed one, which get metrics per log dir.
 	withLogDirs []state.Broker
-	// isCompleteForOtherTeams is true if the report has no targets, and every error belongs to a team.
-	isCompleteForOtherTeams bool
+	// toleratesErrors is true if the report has no targets, and every error belongs to a team. Failed is then false.
+	toleratesErrors bool
 }
 
 // Item is one difference between the cluster and its configuration.
@@ -124,8 +124,8 @@ const (
 	// Order means that the replicas are on the right brokers, but in the wrong order. The preferred leader
 	// can therefore be wrong.
 	Order Kind = "order"
-	// Cordon means that a broker's cordon differs. A missing cordon is listed as a temporary difference
-	// instead, and an undeclared cordon as a leftover.
+	// Cordon means that a broker is cordoned although its block has drain = false. The kind is also used for a
+	// missing cordon, which is a temporary difference, and for an undeclared one, which is a leftover.
 	Cordon Kind = "cordon"
 )
 
@@ -137,7 +137,7 @@ const (
 	Offline         Kind = "offline"
 	UnderMinISR     Kind = "under_min_isr"
 	UnderReplicated Kind = "under_replicated"
-	// Applying marks a lasting difference that a running apply is removing.
+	// Applying replaces the kind of a lasting difference while a running apply is removing it.
 	Applying Kind = "applying"
 	// Unbalanced means that applying the balance block would make the load more even.
 	Unbalanced Kind = "unbalanced"
@@ -187,7 +187,7 @@ func Make(tool string, p *plans.Plan, s *state.Snapshot, d *config.Desired) *Rep
 		r.addFindings(findings.Diagnose(d, s), s, p.Scope)
 		r.Transient = append(r.Transient, imbalance(p)...)
 		r.Leftovers = append(r.Leftovers, leftovers(s, d)...)
-		r.Unmanaged = countUndeclared(s, d)
+		r.Unmanaged = countUnmanaged(s, d)
 		r.Brokers = brokerLoads(s, d)
 		currentLayout := s
 		r.Failover = s.Failover(currentLayout, d.Sites.Of)
@@ -215,9 +215,9 @@ func onlyRefusesChange(d diag.Diagnostic) bool {
 	return false
 }
 
-// addDiagnostics adds the errors of a plan, and its warnings about unused consent. Severities can change, because a
-// report applies nothing. An error that only refuses a change becomes a warning. A warning that hides differences
-// becomes an error.
+// addDiagnostics adds the errors of a plan, and its warnings about a needless allow_data_loss. Severities can change,
+// because a report applies nothing. An error that only refuses a change becomes a warning. A warning that hides
+// differences becomes an error.
 func (r *Report) addDiagnostics(p *plans.Plan) {
 	for _, d := range p.Diagnostics {
 		switch {

@@ -10,14 +10,15 @@ import (
 // MarkInProgress moves the differences that a running apply is removing from Durable to Transient, so that a
 // normal apply raises no drift alert. The argument is the plan of that apply.
 func (r *Report) MarkInProgress(running *plans.Plan) {
-	planned := map[string]bool{}
+	planned := map[string]bool{} // The keys come from changeKey.
 	work := differencesOf(running)
 	for _, move := range running.LogDirMoves {
 		work = append(work, Item{Kind: LogDirMove, Broker: &move.Broker})
 	}
 	for _, item := range work {
 		planned[item.changeKey()] = true
-		// Once most partitions have the new factor, the remaining ones appear as Placement.
+		// Once most partitions have the new factor, a report lists the remaining ones as Placement. They are still
+		// part of this change.
 		if item.Kind == ReplicationFactor {
 			planned[Item{Kind: Placement, Topic: item.Topic}.changeKey()] = true
 		}
@@ -40,8 +41,8 @@ func (r *Report) MarkInProgress(running *plans.Plan) {
 	r.Drifted = r.hasDrift()
 }
 
-// changeKey identifies the change that would remove a difference, so that the items of two plans can be matched. It
-// ignores the target brokers of a placement, since the plans can choose different ones.
+// changeKey identifies the change that would remove a difference, so that the items of two plans can be matched. For
+// moves, it uses only the topic or the broker, because the plans can choose different brokers for a replica.
 func (item Item) changeKey() string {
 	if item.Kind == Placement || item.Kind == Order {
 		return fmt.Sprint(Placement, " ", item.Topic)

@@ -27,12 +27,12 @@ func (r *Report) AddOwners(d *config.Desired, s *state.Snapshot, targets []strin
 		}
 	}
 	// One team's error does not fail the report for the other teams. With targets, every error fails the report.
-	r.isCompleteForOtherTeams = len(targets) == 0
+	r.toleratesErrors = len(targets) == 0
 	for _, failure := range r.Diagnostics {
 		if team := plans.Address(failure.Address).Team(d); team != "" {
 			r.BrokenTeams = append(r.BrokenTeams, team)
 		} else {
-			r.isCompleteForOtherTeams = false
+			r.toleratesErrors = false
 		}
 	}
 	r.BrokenTeams = lists.SortedUnique(r.BrokenTeams)
@@ -58,10 +58,10 @@ func matcherOf(d *config.Desired, targets []string) func(plans.Address) bool {
 
 // Failed reports whether the report has an error that does not belong to a team. With targets, any error
 // counts.
-func (r *Report) Failed() bool { return r.Errored && !r.isCompleteForOtherTeams }
+func (r *Report) Failed() bool { return r.Errored && !r.toleratesErrors }
 
-// countUndeclared counts the topics without a block, including those that need none.
-func countUndeclared(s *state.Snapshot, d *config.Desired) (n int) {
+// countUnmanaged counts the topics without a block, including those that need none.
+func countUnmanaged(s *state.Snapshot, d *config.Desired) (n int) {
 	for _, t := range s.Topics {
 		if !d.Mentions(t.Name) {
 			n++

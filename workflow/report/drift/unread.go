@@ -14,15 +14,15 @@ import (
 // compare.
 func (r *Report) addUnread(s *state.Snapshot) {
 	r.Unread = s.UnexpectedUnread()
-	var needed, others []state.Unread
+	var hidingDrift, others []state.Unread
 	for _, u := range r.Unread {
 		if mayHideDrift(s, u) {
-			needed = append(needed, u)
+			hidingDrift = append(hidingDrift, u)
 		} else {
 			others = append(others, u)
 		}
 	}
-	for _, d := range findings.Unread(needed) {
+	for _, d := range findings.Unread(hidingDrift) {
 		d.Severity = diag.SeverityError
 		r.Diagnostics = append(r.Diagnostics, d)
 		r.Errored = true
@@ -60,13 +60,12 @@ func mayHideDrift(s *state.Snapshot, u state.Unread) bool {
 	case state.PartTopic, state.PartTopicConfig:
 		mayBeDenial := u.Cause.IsDenial() || u.Cause == "" // An empty cause is unknown.
 		return !mayBeDenial
-	// A list of throttled replicas counts as drift if nothing moves. Without the list of moves, ballast
-	// cannot tell.
+	// A topic's throttle counts as drift only if nothing moves. So unknown moves matter only if a topic has one.
 	case state.PartReassignments:
 		return slices.ContainsFunc(s.Topics, func(t state.Topic) bool {
 			return t.Config[state.LeaderList].Value != "" || t.Config[state.FollowerList].Value != ""
 		})
-	// Offline replicas on a live broker are a sign of a failed log dir.
+	// A failed log dir counts as drift. The broker probably has one if it is alive but has offline replicas.
 	case state.PartLogDirs:
 		id, _ := u.Broker()
 		for _, p := range s.Partitions {

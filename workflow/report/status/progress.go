@@ -76,7 +76,7 @@ func (p *Progress) addMove(a plans.Assignment, topic *state.Topic) {
 		return
 	}
 	live := &topic.Partitions[a.Partition]
-	hasStarted := slices.Equal(live.Target(), a.After)
+	hasStarted := slices.Equal(live.Target(), a.After) // This stays true after the move has finished.
 	if !hasStarted {
 		return
 	}
@@ -101,7 +101,7 @@ func (p *Progress) addRate(earlier *Progress, seconds float64) {
 	rate := float64(copied) / seconds
 	p.Rate = &rate
 	waitsForDownBroker := p.Pace != nil && len(p.Pace.Down) > 0
-	if !waitsForDownBroker {
+	if !waitsForDownBroker { // Nobody knows when a broker comes back, so Left then stays unknown.
 		p.Left = new(float64(p.Bytes-p.BytesDone) / rate)
 	}
 }

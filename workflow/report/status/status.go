@@ -224,7 +224,7 @@ func OfSnapshot(snap *state.Snapshot, d *config.Desired) *Report {
 	rep := newReport(snap, snap.TakenAt)
 	rep.describe(snap, d, journal.Empty(), savedSizes(snap))
 	if len(rep.Moves)+len(rep.LogDirMoves)+len(rep.Throttles) > 0 {
-		// Only the journal could show whether these moves and throttles are ballast's own.
+		// Only the journal could show whether these moves and throttles are ballast's own, so say why it is missing.
 		rep.JournalError = "A snapshot does not have it."
 	}
 	return rep
@@ -268,7 +268,8 @@ func (rep *Report) describe(snap *state.Snapshot, d *config.Desired, recorded *j
 }
 
 // readJournal adds the state of the last apply to the report, and returns the journal's contents. The
-// argument began is the time at which the reading of the cluster started.
+// argument began is when the reading of the cluster started. Moves of ballast that have finished since then stay in
+// the result, because the snapshot can still show them.
 func (rep *Report) readJournal(ctx context.Context, j *journal.Journal, began time.Time) *journal.State {
 	rep.Journal = j.Name()
 	recorded, err := j.ReadAsOf(ctx, began)
@@ -377,8 +378,8 @@ func (rep *Report) addMoves(snap *state.Snapshot, recorded *journal.State, sizes
 				c.Bytes = &n
 			}
 			if ofLeader, ok := sizes[replica{tp, p.Leader}]; ok {
-				// With tiered storage, a new replica can skip a part of the leader's log. If the replica already has more
-				// than it needs, the total grows to match, up to the leader's size.
+				// With tiered storage, a new replica can skip a part of the leader's log. If it has copied more than
+				// expected, the total grows to match: the report shows 5 of 5 GB instead of 5 of 4 GB.
 				needed := ofLeader - p.Skipped
 				copied := min(ofLeader, sizes[replica{tp, b}])
 				c.Of = new(max(needed, copied))

@@ -63,7 +63,7 @@ type Topic struct {
 	Readers []string `json:"readers,omitzero"`
 	// ManagedBy is the application that seems to manage the topic, by its name or its ACLs.
 	ManagedBy string `json:"managed_by,omitempty"`
-	// Details is set if Options.Globs has only the topic's name.
+	// Details is set if Options.Globs has only the topic's name, unless Options.ByTeam is set.
 	Details *Details `json:"details,omitempty"`
 }
 
@@ -132,7 +132,7 @@ func Make(d *config.Desired, s *state.Snapshot, o Options) (*Report, error) {
 		}
 		r.Topics = append(r.Topics, t)
 	}
-	if r.Unmeasured > 0 && !hasRates(s) {
+	if r.Unmeasured > 0 && !hasRates(s) { // Unmeasured is above 0 only with Options.Idle.
 		return nil, errors.New("the traffic is unknown, so ballast cannot find idle topics\nMeasure it with -traffic day")
 	}
 	slices.SortStableFunc(r.Topics, func(a, b Topic) int { return largestFirst(a.Load, b.Load) })
@@ -149,7 +149,7 @@ func (o Options) check(d *config.Desired, s *state.Snapshot) error {
 		}
 	}
 	for _, id := range o.Brokers {
-		// A broker that the cluster does not list can still appear in replica lists.
+		// A broker that the cluster no longer lists is valid too, as long as replica lists still name it.
 		if s.Broker(id) == nil && s.Loads()[id].Replicas == 0 {
 			return fmt.Errorf("the cluster has no broker %d\n`ballast status` lists the brokers", id)
 		}

@@ -44,7 +44,8 @@ func allocationTitle(d *allocation.Document) string {
 
 // allocatorName returns the heading of Kafka's column, which names the allocator and its inputs.
 func allocatorName(d *allocation.Document) string {
-	if isStriped := d.Seed != nil; isStriped {
+	// Kafka's striped allocator takes a random seed. The other allocator takes a start index and a shift.
+	if d.Seed != nil {
 		return fmt.Sprintf("Kafka %s, seed %d", d.Allocator, *d.Seed)
 	}
 	return fmt.Sprintf("Kafka %s, start %d, shift %d", d.Allocator, *d.Start, *d.Shift)
@@ -132,19 +133,19 @@ func writeFigures(t *layout.Writer, d *allocation.Document) {
 		return
 	}
 	rows := layout.NewTable(layout.Left("across eligible brokers"), layout.Right("Kafka"), layout.Right("ballast"))
-	// An allocator that could not place the topic has nil figures. Its column shows "-" in every row.
 	none := &allocation.Figures{}
-	kafka := figureFacts(cmp.Or(d.Kafka, none))
-	ballast := figureFacts(cmp.Or(d.Ballast, none))
+	kafkaFacts := figureFacts(cmp.Or(d.Kafka, none))
+	ballastFacts := figureFacts(cmp.Or(d.Ballast, none))
 	cell := func(f *allocation.Figures, text string) string {
-		if f == nil {
+		if f == nil { // This allocator could not place the topic.
 			return "-"
 		}
 		return cmp.Or(text, "0")
 	}
-	for i := range kafka {
-		if kafka[i].Text != "" || ballast[i].Text != "" {
-			rows.Add(kafka[i].Label, cell(d.Kafka, kafka[i].Text), cell(d.Ballast, ballast[i].Text))
+	for i := range kafkaFacts {
+		kafkaText, ballastText := kafkaFacts[i].Text, ballastFacts[i].Text
+		if kafkaText != "" || ballastText != "" {
+			rows.Add(kafkaFacts[i].Label, cell(d.Kafka, kafkaText), cell(d.Ballast, ballastText))
 		}
 	}
 	t.Table("  ", rows)

@@ -148,7 +148,7 @@ func megabytes(bytes *int64) *float64 {
 	return new(float64(*bytes) / 1e6)
 }
 
-// text returns the figure without its unit.
+// text returns the figure without its unit. Only traffic below 10 MB/s gets a decimal place, as in "2.5" but "25".
 func (m measure) text(u state.Usage) string {
 	v := m.value(u)
 	if v == nil {
@@ -158,12 +158,12 @@ func (m measure) text(u state.Usage) string {
 	mark := approximately(m.isTraffic && u.Approximate)
 	isLowRate := m.isTraffic && *v != 0 && *v < roundsToTen
 	switch {
-	case !isLowRate: // Only low rates need a decimal place.
-		return fmt.Sprintf("%s%.0f", mark, *v)
-	case *v < roundsToZero:
+	case isLowRate && *v < roundsToZero:
 		return "<0.1"
+	case isLowRate:
+		return fmt.Sprintf("%s%.1f", mark, *v)
 	}
-	return fmt.Sprintf("%s%.1f", mark, *v)
+	return fmt.Sprintf("%s%.0f", mark, *v)
 }
 
 // change returns a broker's figure before and after a plan, without its unit.
@@ -253,7 +253,7 @@ func transferColumns(list []plans.Broker) (receives, sends layout.Column) {
 // writeStatusBrokers writes the brokers of a live cluster. If there are many, it writes those that
 // are down or far from the average, such as a full, a new or a draining one.
 func writeStatusBrokers(t *layout.Writer, all []status.Broker) {
-	var average [4]float64
+	var average [4]float64 // the average of each of the loadFigures
 	for _, b := range all {
 		for i, v := range loadFigures(b) {
 			average[i] += v / float64(len(all))

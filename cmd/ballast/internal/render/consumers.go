@@ -36,6 +36,7 @@ func Consumers(w io.Writer, d *consumers.Document, o layout.Options) error {
 			writeNotice(t, n)
 		}
 		if len(d.Groups) == 0 {
+			// If the plan resizes no topic, writeResized has already said why no group is listed.
 			hasPlan, resizesTopics := d.Plan != "", len(d.Topics) > 0
 			if !hasPlan {
 				t.Line("No consumer groups found that ballast has permission to see.")
@@ -105,8 +106,8 @@ func writeGroup(t *layout.Writer, g *consumers.Group) {
 		t.Wrapped("  ", "Cannot read this group: "+g.Error+".")
 		return
 	}
-	// A forecast lists the members itself, so only groups without one need this table. Share and streams groups
-	// cannot be predicted: they have neither forecasts nor g.Now.
+	// Each forecast has its own table of members. The next two cases write one for groups without a forecast.
+	// Share and streams groups never have a forecast, and their g.Now is nil, so at most one case applies.
 	isShareOrStreams := g.Type == state.ShareGroup || g.Type == state.StreamsGroup
 	if isShareOrStreams && len(g.Members) > 0 {
 		writePresentMembers(t, g)

@@ -25,9 +25,10 @@ func Drift(w io.Writer, r *drift.Report, o layout.Options) error {
 		for _, n := range r.UnreadWarnings {
 			writeNotice(t, n)
 		}
+		// r.Transient has all temporary differences. The outages among them get their own section.
 		transient := drift.Summarize(r.Transient, t.ShownCount(len(r.Transient), layout.FoldItems))
 		outages := lists.Filter(transient, drift.Item.IsOutage)
-		temporary := lists.Filter(transient, func(i drift.Item) bool { return !i.IsOutage() })
+		otherTransient := lists.Filter(transient, func(i drift.Item) bool { return !i.IsOutage() })
 		writeDifferences(t, "Outages (for their causes, run "+t.Mention(phrase.StatusCommand)+")", outages, layout.Red)
 		urgent, recurring := r.SplitWarnings()
 		writeBriefNotices(t, urgent)
@@ -35,7 +36,7 @@ func Drift(w io.Writer, r *drift.Report, o layout.Options) error {
 		writeBlocked(t, r.Blocked)
 		writePending(t, r.Pending)
 		writeLeftovers(t, r)
-		writeDifferences(t, "Temporary differences", temporary, layout.Dim)
+		writeDifferences(t, "Temporary differences", otherTransient, layout.Dim)
 		writeDifferences(t, "Left unchanged", r.Exempt, layout.Dim)
 		writeUndeclared(t, r.Undeclared)
 		shouldBeKept := func(p drift.UndeclaredPrincipal) bool { return p.Vital }
@@ -135,6 +136,7 @@ func writeUndeclaredPrincipals(t *layout.Writer, list []drift.UndeclaredPrincipa
 	} else {
 		t.Line("Undeclared principals (import them, or revoke their ACLs with an absent_principal block):")
 	}
+	// Put each principal's widest ACL first, and then order the principals by that ACL.
 	list = slices.Clone(list)
 	for i := range list {
 		list[i].ACLs = slices.SortedStableFunc(slices.Values(list[i].ACLs), widestFirst)
@@ -229,9 +231,9 @@ func driftSummary(r *drift.Report) string {
 	if n := len(r.Undeclared); n > 0 {
 		line += " " + english.Plural(n, "topic is", "topics are") + " not declared."
 	}
-	names := lists.GroupBy(r.Principals, func(p drift.UndeclaredPrincipal) string { return p.Principal })
-	if len(names) > 0 {
-		line += " " + english.Plural(len(names), "principal has", "principals have") + " undeclared ACLs."
+	byName := lists.GroupBy(r.Principals, func(p drift.UndeclaredPrincipal) string { return p.Principal })
+	if n := len(byName); n > 0 {
+		line += " " + english.Plural(n, "principal has", "principals have") + " undeclared ACLs."
 	}
 	if r.Failed() {
 		line += " Because of the errors, ballast may have missed some differences."

@@ -9,8 +9,10 @@ import (
 )
 
 // Elections returns a line for each partition of the chosen topics that is not led by its preferred leader.
-// The first list has the partitions whose preferred leader can be elected now. The second has those that
-// must wait, each with the reason. The third has those whose preferred leader is demoted, by leaders = false.
+// It sorts the lines into three lists:
+//   - electable: the preferred leader can be elected now.
+//   - blocked: the preferred leader is down or out of sync.
+//   - kept: the present leader stays, because the preferred one is demoted by leaders = false.
 func Elections(
 	snap *state.Snapshot, chosen map[string]bool, demoted []state.BrokerID,
 ) (electable, blocked, kept []string) {

@@ -40,12 +40,12 @@ type Events struct {
 	lastProgressWritten time.Time
 	// lastBlockers is the text that last explained why the run waits. It is kept so that it is not repeated.
 	lastBlockers string
-	// routine counts the routine events toward the limit routineLines.
-	routine int
-	// throttled is true once the run has set its first throttle.
-	throttled bool
-	// written is true once any line of text was written.
-	written bool
+	// routineCount counts the routine events (see isRoutine) toward the limit routineLines.
+	routineCount int
+	// hasSetThrottle is true once the run has set its first throttle.
+	hasSetThrottle bool
+	// hasWrittenLine is true once any line of text was written.
+	hasWrittenLine bool
 }
 
 // detailIndent indents the details of an event a little further than its message, which follows the time.
@@ -94,7 +94,8 @@ func (v *Events) Event(e event.Event) {
 	_ = layout.Write(v.w, v.Options, func(t *layout.Writer) { t.Remedies(detailIndent, e.Remedies...) })
 }
 
-// admit reports whether an event gets a line, and counts it toward the limits of its kind.
+// admit reports whether an event gets a line. It also records the event, because progress, throttles and routine
+// events get only a limited number of lines.
 func (v *Events) admit(e event.Event) bool {
 	if e.Kind == event.Progressed {
 		if !v.isProgressDue(e) {
@@ -118,7 +119,7 @@ func (v *Events) admit(e event.Event) bool {
 // line writes a line with its time, above the bar.
 func (v *Events) line(at time.Time, colour layout.Style, message string) {
 	v.clear()
-	v.written = true
+	v.hasWrittenLine = true
 	_ = layout.Write(v.w, v.Options, func(t *layout.Writer) {
 		t.Line("%s  %s", t.Paint(layout.Dim, at.UTC().Format(time.TimeOnly)), t.Paint(colour, message))
 	})
@@ -134,16 +135,18 @@ var routineKinds = []event.Kind{
 	event.ThrottleSet,
 }
 
+// isRoutine reports whether an event is one of the many that a run emits for its partitions and throttles.
+// An event of the same kind that names neither is not routine, so routineLines does not limit it.
 func isRoutine(e event.Event) bool {
 	namesPartitionOrThrottle := len(e.Partitions)+len(e.Throttles) > 0
 	return slices.Contains(routineKinds, e.Kind) && namesPartitionOrThrottle
 }
 
-// admitThrottle records that a throttle was set, and reports whether to write that event. Throttles change with every
-// move and with the write delay, so a text log without -full shows only the first event.
+// admitThrottle records that a throttle was set, and reports whether to write that event. A run adjusts its
+// throttles very often, so a text log without -full shows only the first such event.
 func (v *Events) admitThrottle() bool {
-	isFirst := !v.throttled
-	v.throttled = true
+	isFirst := !v.hasSetThrottle
+	v.hasSetThrottle = true
 	return isFirst || v.JSON || v.Full
 }
 
@@ -158,11 +161,11 @@ func (v *Events) admitRoutine(e event.Event) bool {
 	case v.Bar && e.Batch == nil: // The bar sums up single moves, so only whole batches get a line.
 		return false
 	}
-	v.routine++
-	if v.routine == routineLines+1 {
+	v.routineCount++
+	if v.routineCount == routineLines+1 {
 		v.line(e.At, layout.Dim, "From here on, only progress and exceptions are shown; -full shows every move")
 	}
-	return v.routine <= routineLines
+	return v.routineCount <= routineLines
 }
 
 // The methods Interrupted and Waiting write these kinds of events. Package apply never emits them.
@@ -280,7 +283,7 @@ func (v *Events) End() {
 	defer v.mu.Unlock()
 	v.clear()
 	v.bar = nil
-	if v.written {
+	if v.hasWrittenLine {
 		fmt.Fprintln(v.w)
 	}
 }
@@ -291,14 +294,14 @@ func (v *Events) clear() {
 	}
 }
 
-// isProgressDue reports whether to write progress now: every 5 seconds at first, and less often the
-// longer a run takes. However, the reader never waits for more than 30 seconds.
+// isProgressDue reports whether to write progress now. By the run's clock, that is every 5 seconds at first, and less
+// often the longer the run takes. Progress is also due after 30 seconds by the wall clock.
 func (v *Events) isProgressDue(e event.Event) bool {
 	twentiethOfRun := time.Duration(e.Progress.Elapsed / 20 * float64(time.Second))
 	interval := max(5*time.Second, twentiethOfRun)
-	isDueInRun := v.lastProgress.IsZero() || e.At.Sub(v.lastProgress) >= interval
-	isDueForReader := time.Since(v.lastProgressWritten) >= 30*time.Second
-	return isDueInRun || isDueForReader
+	isDueByRunClock := v.lastProgress.IsZero() || e.At.Sub(v.lastProgress) >= interval
+	isDueByWallClock := time.Since(v.lastProgressWritten) >= 30*time.Second
+	return isDueByRunClock || isDueByWallClock
 }
 
 // progressWords adds the time that is left to the message of a progress event.
@@ -310,7 +313,8 @@ func progressWords(e event.Event) string {
 }
 
 // barWords returns the text beside the progress bar. It leaves out parts that do not fit into the
-// given columns, because a line that wraps cannot be redrawn in place.
+// given columns, because a line that wraps cannot be redrawn in place. Earlier parts take priority, and the first
+// one is always kept.
 func barWords(p *event.Progress, width int) string {
 	parts := []string{p.Delay(), p.Waiting()}
 	knowsTimeLeft := p.Left >= 0
@@ -369,6 +373,6 @@ func (v *Events) moveBar(e event.Event) {
 	}
 	// The library would finish a bar that reaches its total, but the run can still have work to do.
 	_ = v.bar.Set64(min(done, total-1))
-	const aroundBar = len(" 100% ||    ")
+	const aroundBar = len(" 100% ||    ") // room for the percentage, the two ends of the bar, and spaces
 	v.bar.Describe(barWords(p, v.LineWidth()-barWidth-aroundBar))
 }

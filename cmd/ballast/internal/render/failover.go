@@ -84,6 +84,7 @@ func failoverTable(f *state.Failover) []layout.TitledTable {
 
 // statusSiteTable returns what the loss of each site would do, or nothing without sites.
 func statusSiteTable(r *status.Report) []layout.TitledTable {
+	// If some topics could not be read in full, more partitions may be affected than the table counts.
 	if r.IsUnread(state.PartTopic, state.PartTopicList, state.PartReplicas, state.PartTopicConfig) {
 		return siteTable("If a site fails, at least", r.SiteLosses...)
 	}

@@ -96,8 +96,8 @@ type brokerDir struct {
 	status.LogDir
 }
 
-// used returns the used and the total bytes of the disk. Both are 0 if either is unknown.
-func (d brokerDir) used() (used, total int64) {
+// usedAndTotal returns the used and the total bytes of the disk. Both are 0 if either is unknown.
+func (d brokerDir) usedAndTotal() (used, total int64) {
 	if d.TotalBytes == nil || d.UsableBytes == nil {
 		return 0, 0
 	}
@@ -109,7 +109,7 @@ func (d brokerDir) fullness() float64 {
 	if d.Offline {
 		return math.Inf(1)
 	}
-	used, total := d.used()
+	used, total := d.usedAndTotal()
 	return float64(used) / float64(max(1, total))
 }
 
@@ -125,8 +125,8 @@ func (d brokerDir) state() string {
 	return "online"
 }
 
-// severalLogDirs returns the log dirs of all brokers that have more than one.
-func severalLogDirs(r *status.Report) (dirs []brokerDir) {
+// logDirsOfMultiDirBrokers returns the log dirs of all brokers that have more than one.
+func logDirsOfMultiDirBrokers(r *status.Report) (dirs []brokerDir) {
 	for _, b := range r.Brokers {
 		for _, d := range b.LogDirs {
 			if len(b.LogDirs) > 1 {
@@ -147,7 +147,7 @@ func statusLogDirs(r *status.Report, o layout.Options) []layout.TitledTable {
 		moves.Add(int32(m.Broker), name, arrow(m.From, m.To), progress, initiatorIn(r, m.Ours))
 	}
 	title := "Log dirs"
-	list := severalLogDirs(r)
+	list := logDirsOfMultiDirBrokers(r)
 	isTooLong := o.ShownCount(len(list), layout.FoldBrokers) < len(list)
 	if isTooLong {
 		title = "Fullest log dirs"
@@ -159,7 +159,8 @@ func statusLogDirs(r *status.Report, o layout.Options) []layout.TitledTable {
 		if isContentUnknown := d.Replicas == nil; isContentUnknown {
 			dirs.Add(int32(d.broker), d.Path, "", "", "", d.state())
 		} else {
-			dirs.Add(int32(d.broker), d.Path, *d.Replicas, sizeWords(d.UsableBytes), percentUsed(d.used()), d.state())
+			percent := percentUsed(d.usedAndTotal())
+			dirs.Add(int32(d.broker), d.Path, *d.Replicas, sizeWords(d.UsableBytes), percent, d.state())
 		}
 	}
 	return layout.WithRows(

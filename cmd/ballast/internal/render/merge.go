@@ -16,8 +16,9 @@ import (
 // This file shows the settings that a pull request or its merge changes. A key (plans.Key) identifies one such
 // setting, such as the retention.ms of a topic.
 
-// MergeNotes writes what `apply -changed` does not apply. The open changes of earlier merges come last, the newest
-// first. It shortens their list, so that one team cannot flood the CI logs of all others.
+// MergeNotes writes what `apply -changed` does not apply. An open change is one that is merged, but not yet applied.
+// Those of earlier merges come last, the newest first. Their list is shortened, so that one team cannot flood the CI
+// logs of all others.
 func MergeNotes(w io.Writer, notes merge.Notes, o layout.Options) error {
 	return layout.Write(w, o, func(t *layout.Writer) {
 		earlier := lists.Filter(notes, isOfEarlierMerge)
@@ -68,23 +69,24 @@ type changeLine struct {
 }
 
 // keyLines returns a line for each setting that a pull request changes. Each line begins with "+", "-", "~"
-// or "!". A long list is cut. The risky changes (see isLowRisk) must come first in keys, so that they are never
-// cut off.
+// or "!". Without -full, a long list ends at the first low-risk change (see isLowRisk) past the limit, with a count of
+// the rest. The risky changes must therefore come first in keys, so that they are all shown.
 func keyLines(o layout.Options, keys []plans.KeyChange) []changeLine {
 	var lines []changeLine
-	left := len(keys)
+	remaining := len(keys)
 	for i, alike := range groupAlike(o, keys) {
 		k := alike[0]
 		isPastLimit := i >= layout.FoldTopics && !o.Full
 		if isPastLimit && isLowRisk(&k) {
-			return append(lines, changeLine{text: "  … and " + more(left, "change")})
+			return append(lines, changeLine{text: "  … and " + more(remaining, "change")})
 		}
-		left -= len(alike)
+		remaining -= len(alike)
 		line := keyLine(&k)
 		if len(alike) > 1 {
 			line += "; the same for " + phrase.NounAndList("topic", "%q", lists.Map(alike[1:], topicOfKey))
 		}
-		// A loss replaces the sign at the start of the line with "-".
+		// If records can be lost, the line's sign becomes "-". A consent, such as max_bytes, deletes nothing by
+		// itself, but allows another change to do so.
 		if k.Loss != "" && k.Field == plans.FieldConsent {
 			line = "-" + line[1:] + "; lets a pending change delete " + k.Loss
 		} else if k.Loss != "" {
@@ -108,8 +110,8 @@ func topicOfKey(k plans.KeyChange) string {
 	return name
 }
 
-// groupAlike splits the keys into lines. Keys share a line if many topics have the same low-risk change (see
-// isLowRisk), as after an edit of a defaults block.
+// groupAlike returns a group of keys for each line. Keys share a line if at least minShared topics have the same
+// low-risk change (see isLowRisk), as after an edit of a defaults block.
 func groupAlike(o layout.Options, keys []plans.KeyChange) [][]plans.KeyChange {
 	const minShared = 6
 	// generalized drops the topic from a change that can share a line. Such changes of two topics then compare equal.
@@ -163,11 +165,11 @@ func keyLine(k *plans.KeyChange) string {
 	return fmt.Sprintf("~ %s: %s -> %s", k.Words(), k.Before, k.After)
 }
 
-// shownKeys returns the settings that a pull request changes. It leaves out the throttle and the balance if
-// the diff of changed blocks already shows them.
+// shownKeys returns the settings that a pull request changes. It leaves out edits of the throttle and of the balance
+// block, because the diff of changed blocks already shows them.
 func shownKeys(p *plans.Plan) []plans.KeyChange {
 	return slices.DeleteFunc(slices.Clone(p.ReviewedKeys()), func(k plans.KeyChange) bool {
-		// If the balance block is the same and only runs again, the diff does not show it.
+		// Before equals After if the balance only runs again. The diff does not show that, so the key stays.
 		editsBalanceBlock := k.Key == plans.BalanceKey && k.Before != k.After
 		return k.Key == plans.ThrottleKey || editsBalanceBlock
 	})

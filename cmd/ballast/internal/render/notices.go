@@ -94,10 +94,10 @@ func othersSentence(g diag.Similar) string {
 	switch {
 	case len(g.Others) == 0:
 		return ""
-	case g.Plural == "":
+	case g.Plural == "": // The other topics have the same text, apart from their names.
 		return "The same applies to " + count + ": " + names
 	}
-	return count + " " + g.Plural + ": " + names
+	return count + " " + g.Plural + ": " + names // such as "2 more topics will span fewer racks: a, b"
 }
 
 // otherTopicNames lists the other topics of a merged notice. It shortens a long list, unless the topics lose

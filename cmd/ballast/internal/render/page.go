@@ -86,7 +86,7 @@ type pageData struct {
 	// wordsIndex maps a description to its index in Words.
 	wordsIndex map[string]int
 	brokers    map[state.BrokerID]*pageBroker
-	// flowIndex finds an entry of Flows by its fields From, To and Copy. In a key, the field N is zero.
+	// flowIndex finds an entry of Flows. A key is a flow with only From, To and Copy set.
 	flowIndex map[flow]*flow
 }
 
@@ -141,7 +141,7 @@ type pageBroker struct {
 	// Created is the part of After that comes from new partitions.
 	Created figures `json:"created"`
 
-	// Usage has the values for each column title, such as "disk %". Each title has two values: before and after.
+	// Usage maps the title of a measure, such as "disk %", to two readings: before and after.
 	Usage map[string][]reading `json:"usage"`
 }
 
@@ -263,18 +263,18 @@ func (d *pageData) replacements(added, removed []state.BrokerID) map[state.Broke
 	return pairs
 }
 
-// addFlow adds the load n to the flow with the same From, To and Copy as ends. It creates that flow if necessary.
-func (d *pageData) addFlow(ends flow, n figures) {
-	if d.brokers[ends.From] == nil || d.brokers[ends.To] == nil {
+// addFlow adds load to a flow, which it creates if necessary. The key has only From, To and Copy set.
+func (d *pageData) addFlow(key flow, load figures) {
+	if d.brokers[key.From] == nil || d.brokers[key.To] == nil {
 		return
 	}
-	f := d.flowIndex[ends]
+	f := d.flowIndex[key]
 	if f == nil {
-		f = &flow{From: ends.From, To: ends.To, Copy: ends.Copy}
-		d.flowIndex[ends] = f
+		f = &flow{From: key.From, To: key.To, Copy: key.Copy}
+		d.flowIndex[key] = f
 		d.Flows = append(d.Flows, f)
 	}
-	for i := range n {
-		f.N[i] += n[i]
+	for i := range load {
+		f.N[i] += load[i]
 	}
 }

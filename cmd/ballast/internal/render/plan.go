@@ -28,6 +28,7 @@ func sortedChanges(changes []plans.Change) []plans.Change {
 	}
 	order := make([]ranked, len(changes))
 	for i, c := range changes {
+		// HeldBytes is the size of a topic that is deleted. It is 0 for other changes.
 		order[i] = ranked{index: i, rank: changeRank(c), bytes: c.HeldBytes + copiedBytes(c.Assignments)}
 	}
 	slices.SortStableFunc(order, func(a, b ranked) int {
@@ -79,7 +80,7 @@ func withoutReorderings(changes []plans.Change) (out []plans.Change) {
 	for _, c := range changes {
 		if slices.ContainsFunc(c.Assignments, isReordering) {
 			c.Assignments = lists.Filter(c.Assignments, func(a plans.Assignment) bool { return !isReordering(a) })
-			if len(c.Assignments)+len(c.Config) == 0 {
+			if hasNothingLeft := len(c.Assignments)+len(c.Config) == 0; hasNothingLeft {
 				continue
 			}
 		}
@@ -191,7 +192,7 @@ func changeWords(alike ...plans.Change) string {
 		// Copies usually replace replicas, so the removals are not counted separately.
 		n.ReplicasRemoved = 0
 	}
-	// valueWords already describes partitions and configs.
+	// Keep partitions and configs out of workWords, because valueWords already describes them.
 	n.PartitionsAdded = 0
 	n.ConfigsChanged = 0
 	moves := workWords(n, sizeSuffix(n.BytesToCopy))

@@ -67,7 +67,7 @@ func writeRevocations(t *layout.Writer, p *plans.Plan) {
 }
 
 // withoutListed drops a list if the pull request comment already shows all of its ACLs under "This merge changes".
-// Lists of DENY rules are always kept.
+// Lists of DENY rules are always kept, so that the comment spells out their effect on access.
 func withoutListed(all []accessList, shown map[plans.Key]bool) []accessList {
 	needsLine := func(acl state.ACL) bool { return acl.Deny || !shown[plans.ACLKey(acl)] }
 	return lists.Filter(all, func(list accessList) bool { return slices.ContainsFunc(list.acls, needsLine) })

@@ -23,13 +23,14 @@ import (
 // and failover. The full form also has the order of the steps.
 func costFacts(p *plans.Plan, isFull bool) (out []layout.Fact) {
 	if len(p.Steps) == 0 {
+		// The only fact to tell is why the plan does nothing although a broker is outside of the tolerance.
 		if len(negligibleMeasures(p.Balance)) > 0 {
 			return []layout.Fact{{Label: "Balance", Text: balanceWords(p.Balance)}}
 		}
 		return nil
 	}
 	add := func(label, text string) { out = append(out, layout.Fact{Label: label, Text: text}) }
-	// A plan can have steps without changes, for instance to finish moves. Its steps are always shown.
+	// An empty plan can still have steps, such as waiting for running moves. It has no changes to show in their place.
 	if isFull || p.Empty() {
 		add("Steps", stepsWords(withoutConfirmations(p.Steps)))
 	}
@@ -103,28 +104,29 @@ func gateWords(gates []string, a config.Apply) string {
 	return strings.Join(lists.Map(gates, func(g string) string { return words[g] }), ", ")
 }
 
-// handoverWords returns a suffix that counts the leaders that move before their partition is copied, or "".
+// handoverWords returns a suffix that counts the handovers, or "". In a handover, a leader with too much to send
+// passes the leadership to another replica, which then sends the copy.
 func handoverWords(p *plans.Plan) string {
-	var early, twice int
+	var handovers, leadersMovedTwice int
 	for _, c := range p.Changes {
 		for i := range c.Assignments {
 			a := &c.Assignments[i]
 			if handsOverBeforeCopy := a.Handover && a.Interim != nil; handsOverBeforeCopy {
-				early++
+				handovers++
 				leaderDuringCopy := a.Interim[0]
 				if leaderDuringCopy != a.LeaderAfter {
-					twice++
+					leadersMovedTwice++
 				}
 			}
 		}
 	}
-	if early == 0 {
+	if handovers == 0 {
 		return ""
 	}
-	leave := english.Plural(early, "leaves before its copy", "leave before their copies")
+	leave := english.Plural(handovers, "leaves before its copy", "leave before their copies")
 	words := ". " + leave + ", so that more brokers send"
-	if twice > 0 {
-		words += "; " + english.Plural(twice, "of them moves", "of them move") + " again afterwards"
+	if leadersMovedTwice > 0 {
+		words += "; " + english.Plural(leadersMovedTwice, "of them moves", "of them move") + " again afterwards"
 	}
 	return words
 }
@@ -186,8 +188,9 @@ func takeoverWords(p *plans.Plan) string {
 		sentences = append(sentences, sentence)
 	}
 	for _, b := range p.Brokers {
-		keepsCordon := b.Cordons == nil
-		if b.LiftsCordon && keepsCordon {
+		// If the plan sets the cordon itself, there is no existing cordon to take over.
+		planChangesCordon := b.Cordons != nil
+		if b.LiftsCordon && !planChangesCordon {
 			sentence := fmt.Sprintf("Apply lifts the cordon of broker %d while leaders move, and then restores it", b.ID)
 			sentences = append(sentences, sentence)
 		}
@@ -241,7 +244,7 @@ func startsMove(s plans.Step) bool {
 	return slices.ContainsFunc(s.Moves, func(m plans.Move) bool { return !slices.Equal(m.Before, m.After) })
 }
 
-// subjectOf returns what a step changes, such as "broker" and "4".
+// subjectOf returns what a step changes, such as "broker" and "4". The name is "" for a block without a label.
 func subjectOf(s plans.Step) (noun, name string) {
 	if g, ok := s.Address.Grantee(); ok {
 		return "principal", g.Principal
@@ -291,7 +294,7 @@ func timeWords(e plans.Estimate, a config.Apply) string {
 	return s
 }
 
-// longPlanSeconds is the estimated duration from which a plan counts as long, and shows its bottleneck.
+// A plan counts as long if its estimate is at least longPlanSeconds. The output then names its bottleneck.
 const longPlanSeconds = 60
 
 // limitWords says what keeps a plan from finishing sooner, and how to lift that limit.
@@ -319,8 +322,8 @@ func limitWords(limit plans.Limit, a config.Apply) string {
 	return fmt.Sprintf("%s. To finish sooner, raise %s in the apply block", what, phrase.Safe(string(limit)))
 }
 
-// crossRackWords returns a suffix with the bytes that cross racks. It returns "" below 1 GB, because cloud providers
-// bill this traffic per gigabyte.
+// crossRackWords returns a suffix with the bytes that cross racks. Cloud providers bill this traffic per gigabyte.
+// Less than 1 GB costs almost nothing, so the result is "" then.
 func crossRackWords(e plans.Estimate) string {
 	if e.CrossRackBytes < 1e9 {
 		return ""
@@ -375,7 +378,7 @@ func negligibleMeasures(b *plans.Balance) (names []string) {
 		return nil
 	}
 	for _, m := range b.Measures {
-		// If nothing has stopped the balancing, then the rest was too small to move.
+		// The planner names an obstacle for each excess that matters. An excess without one is too small to matter.
 		if m.AfterPercent > b.TolerancePercent && m.Obstacle == "" {
 			names = append(names, m.Measure.Words())
 		}

@@ -94,14 +94,14 @@ const unknownAmount = -1
 type quantity struct {
 	// of returns a broker's amount, or unknownAmount.
 	of func(plans.Load) int64
-	// notable is the smallest rise that is not trivial.
-	notable float64
+	// minRise is the smallest absolute rise that can be notable, such as 4 leaders.
+	minRise float64
 	// mean is the amount per broker before the plan.
 	mean float64
 }
 
-func newQuantity(brokers []plans.Broker, notable float64, of func(plans.Load) int64) quantity {
-	q := quantity{of: of, notable: notable}
+func newQuantity(brokers []plans.Broker, minRise float64, of func(plans.Load) int64) quantity {
+	q := quantity{of: of, minRise: minRise}
 	for i := range brokers {
 		if amount := of(brokers[i].Before); amount > 0 {
 			q.mean += float64(amount) / float64(len(brokers))
@@ -116,13 +116,13 @@ func (q quantity) weight(b plans.Broker) float64 {
 	before := float64(q.of(b.Before))
 	rise := float64(q.of(b.After)) - before
 	isKnown := before >= 0
-	isNotable := rise >= q.notable && rise >= notableShare*before
+	isNotable := rise >= q.minRise && rise >= notableShare*before
 	if !isKnown || !isNotable {
 		return 0
 	}
 	// A broker that had little is measured against the mean instead. Otherwise an empty broker would rise by a huge
 	// share, and outweigh a disk that fills up.
-	base := max(before, q.mean, q.notable)
+	base := max(before, q.mean, q.minRise)
 	return rise / (notableShare * base)
 }
 

@@ -68,8 +68,9 @@ func planData(p *plans.Plan) *pageData {
 		if c.Action != plans.Delete {
 			for _, a := range c.Assignments {
 				d.addAssignment(a)
-				words := d.intern(assignmentWords(c, a))
-				t.Partitions = append(t.Partitions, pagePartition{id: a.Partition, before: a.Before, after: a.After, words: words})
+				wordsIndex := d.intern(assignmentWords(c, a))
+				partition := pagePartition{id: a.Partition, before: a.Before, after: a.After, words: wordsIndex}
+				t.Partitions = append(t.Partitions, partition)
 			}
 		}
 		d.Topics = append(d.Topics, t)

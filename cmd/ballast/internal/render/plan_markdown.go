@@ -45,7 +45,7 @@ func Markdown(w io.Writer, p *plans.Plan, now time.Time) error {
 	b.line("<!-- ballast-plan %s -->", truncateMessage(p.Cluster.ID+" "+p.Cluster.Name))
 	b.line("### %s: %s\n", truncateMessage(cmp.Or(p.Cluster.Name, p.Cluster.ID, "ballast")), truncateMessage(planTitle(p)))
 	b.reviewedBlocks(p)
-	listed := b.reviewedKeys(p)
+	listed := b.reviewedKeys(p) // This writes the list "This merge changes". Its ACLs need no second mention.
 	revocations, grants := accessLists(p)
 	grants = withoutListed(grants, listed.grants)
 	b.access("Revokes from", withoutListed(revocations, listed.revocations))
@@ -60,14 +60,14 @@ func Markdown(w io.Writer, p *plans.Plan, now time.Time) error {
 		b.line("**Brokers:** %s\n", layout.Raw(strings.ReplaceAll(words, "~", `\~`)))
 	}
 	b.notices(diag.Group(allNotices(p)))
-	withWork := p.Review == nil // A review lists the work below each change.
+	withWork := p.Review == nil // For a pull request, "This merge changes" already counts the copies and other work.
 	b.line("%s.\n", truncateMessage(summary(p, withWork)))
 	if words := outsideWords(p, layout.Options{}); words != "" {
 		b.line("%s\n", words)
 	}
 	foot := originLine(p) + "\n</details>\n\n" + ageLine(p.Cluster.TakenAt, now)
 	b.WriteString("<details><summary>Details</summary>\n\n")
-	if !p.Empty() || b.folded {
+	if !p.Empty() || b.hasOmittedNotices {
 		// The details leave out the parts that the comment already has in full.
 		rest := *p
 		rest.Review = nil
@@ -102,8 +102,8 @@ func originLine(p *plans.Plan) string {
 // markdown builds the text of a pull request comment.
 type markdown struct {
 	strings.Builder
-	// folded is true if some warnings appear only in the details.
-	folded bool
+	// hasOmittedNotices is true if the overview had no room for some warnings. The details must show them then.
+	hasOmittedNotices bool
 }
 
 // line writes a line, and escapes its arguments.
@@ -124,7 +124,7 @@ func (b *markdown) notices(list []diag.Similar) {
 	for i, d := range list {
 		if i == markdownNotices || b.Len() > markdownHeadBytes+markdownNoticeBytes {
 			b.line("- **%s**", more(len(list)-i, "warning")+" in the details")
-			b.folded = true
+			b.hasOmittedNotices = true
 			break
 		}
 		title := d.Summary + sourceSuffix(d.File, d.Line) + codeSuffix(d.Diagnostic)
@@ -169,8 +169,8 @@ func (b *markdown) overview(p *plans.Plan) {
 
 func truncateMessage(message string) string { return truncateTo(maxMessageLength, message) }
 
-// truncateTo cuts a message to a length, and removes its final period. The length is in characters.
-// A limit on the display width would let any number of zero-width characters through.
+// truncateTo cuts a message to a length, and removes its final period. The length counts characters, not columns,
+// so that a message full of zero-width characters is cut, too.
 func truncateTo(length int, message string) string {
 	text := []rune(strings.TrimSuffix(strings.TrimSpace(message), "."))
 	if len(text) > length {

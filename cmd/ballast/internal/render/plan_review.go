@@ -62,9 +62,9 @@ func blockDiff(blocks []config.BlockChange) []string {
 	var out []string
 	for _, b := range blocks {
 		// The library compares characters. To compare lines, it encodes each line as one rune, and decodes the result.
-		before, after, lines := differ.DiffLinesToRunes(b.Before, b.After)
+		before, after, lineOfRune := differ.DiffLinesToRunes(b.Before, b.After)
 		encodedDiff := differ.DiffMainRunes(before, after, false)
-		for _, part := range differ.DiffCharsToLines(encodedDiff, lines) {
+		for _, part := range differ.DiffCharsToLines(encodedDiff, lineOfRune) {
 			for line := range strings.Lines(part.Text) {
 				line = phrase.OneLine(strings.TrimSuffix(line, "\n"))
 				out = append(out, signs[part.Type]+runewidth.Truncate(line, maxDiffLine, " … (cut for length)"))
@@ -188,7 +188,7 @@ func causeWords(p *plans.Plan) []string {
 	topicVerbs := map[plans.Action]string{plans.Create: "create", plans.Update: "change", plans.Delete: "delete"}
 	work := p.Work()
 	drains := p.Drains()
-	var ungrouped []string
+	var ungrouped []string // These describe blocks that exist only once, so there is nothing to count.
 	var causes []cause
 	for _, address := range slices.Sorted(maps.Keys(work)) {
 		noun, name, _ := strings.Cut(string(address), ".")
@@ -207,7 +207,7 @@ func causeWords(p *plans.Plan) []string {
 			causes = append(causes, cause{verb: "drain", noun: noun, name: name})
 		case isAccess:
 			c := cause{verb: "change the access of", noun: "principal", name: grantee.Principal}
-			if !slices.Contains(causes, c) {
+			if !slices.Contains(causes, c) { // Several addresses can have the same principal, which counts once.
 				causes = append(causes, c)
 			}
 		default:

@@ -28,7 +28,7 @@ func heading(p *plans.Plan) string {
 	return strings.ToUpper(words[:1]) + words[1:]
 }
 
-// includingWork names the argument withWork in calls of summary and totals.
+// includingWork makes summary and totals also count the copies, leader moves and other work on topics.
 const includingWork = true
 
 // summary returns the last line of a plan: its changes, and how many errors it has. withWork adds the copies and
@@ -37,7 +37,7 @@ func summary(p *plans.Plan, withWork bool) string {
 	comparesOnlyAPart := p.Scope.Limited || p.Review != nil
 	var line string
 	// All cases after the first explain a plan that changes nothing in the cluster, the most important reason first.
-	// A key is a setting that a pull request changes in the files.
+	// ReviewedKeys and shownKeys return the settings that a pull request changes in the files.
 	switch {
 	case !p.Empty():
 		line = "Plan: " + totals(p, withWork)
@@ -63,6 +63,7 @@ func summary(p *plans.Plan, withWork bool) string {
 	case p.HasUnread():
 		line = "No changes in the parts that could be read."
 	case comparesOnlyAPart && p.Summary.TopicsUnchanged == 0:
+		// unchangedWords would say that no topics are declared, but they may only be outside of the scope.
 		line = "No changes."
 	default:
 		line = "No changes. " + unchangedWords(p.Summary)
@@ -76,7 +77,7 @@ func summary(p *plans.Plan, withWork bool) string {
 	return line + outlook(p)
 }
 
-// outlook returns a space and a sentence if apply would refuse the plan or leave something out, and otherwise "".
+// outlook returns a suffix that says that apply would refuse the plan or leave something out, or "" if it would not.
 func outlook(p *plans.Plan) string {
 	switch {
 	case !p.CanApply():
@@ -84,7 +85,7 @@ func outlook(p *plans.Plan) string {
 		return " " + phrase.Count(errors, "error") + ": this plan cannot be applied."
 	case len(plans.ChangesWithoutConsent(p))+len(plans.ValueChangesWithoutConsent(p)) > 0:
 		return " Without allow_data_loss, apply will refuse."
-	case p.Errored:
+	case p.Errored: // The plan can be applied, so its errors concern only a part of it.
 		return " Left out because of errors: " + phrase.List("%s", p.LeftOut()) + "."
 	case p.IsIncomplete():
 		unmet := lists.Map(p.UnmetAddresses(), plans.Address.Words)

@@ -52,8 +52,8 @@ func textWithGrants(w io.Writer, p *plans.Plan, grants []accessList, o layout.Op
 			writeAccess(t, grants, t.Paint(layout.Green, "+"))
 			writeValues(t, p, harmlessValues)
 			writeChanges(t, harmless)
-			listOmitsReorderings := len(changes) > 0 && !o.Full
-			if n := onlyReorderedTopics(p); n > 0 && listOmitsReorderings {
+			// The line below continues the list of changes, so it needs a list. With -full, the list has these topics.
+			if n := onlyReorderedTopics(p); n > 0 && len(changes) > 0 && !o.Full {
 				t.Line("  … %s with only a new order of followers", more(n, "topic"))
 				t.Blank()
 			}
@@ -70,7 +70,7 @@ func textWithGrants(w io.Writer, p *plans.Plan, grants []accessList, o layout.Op
 		if p.Errored {
 			style = layout.Red
 		}
-		withWork := o.Quiet || o.Full
+		withWork := o.Quiet || o.Full // Quiet output has not shown the cost above, and full output leaves nothing out.
 		t.Line("%s", t.Paint(style, summary(p, withWork)))
 	})
 }
@@ -96,12 +96,13 @@ func writePlanNotices(t *layout.Writer, p *plans.Plan) {
 // changes. New topics are shown in detail only with -full, because they put nothing at risk.
 func writeChanges(t *layout.Writer, list []plans.Change) {
 	var rest []plans.Change
-	seenOfKind := map[string]int{}
+	seenOfKind := map[string]int{} // This counts the changes so far by their similarityKey.
 	shown := 0
 	isLargePlan := len(list) > layout.FoldTopics
 	for _, c := range list {
 		kind := similarityKey(c)
 		seenOfKind[kind]++
+		// A large plan shows only a few examples of each kind in detail, and the topics that copy most.
 		isExample := seenOfKind[kind] <= layout.FoldSimilar && shown < layout.FoldTopics
 		isLargest := shown < largestTopics && copiedBytes(c.Assignments) > 0 // The list has the largest copies first.
 		hasRoom := !isLargePlan || isExample || isLargest
@@ -181,11 +182,12 @@ func writeChange(t *layout.Writer, c plans.Change, losses []diag.Diagnostic, sho
 func writeAssignments(t *layout.Writer, c plans.Change) {
 	partitionExists := func(a plans.Assignment) bool { return len(a.Before) > 0 }
 	if !t.Full {
-		// The brokers of a new partition put nothing at risk.
+		// Only -full lists new partitions, because their placement puts nothing at risk.
 		c.Assignments = lists.Filter(c.Assignments, partitionExists)
 	}
 	n := t.ShownCount(len(c.Assignments), layout.FoldPartitions)
 	shown := highest(c.Assignments, n, func(a plans.Assignment) float64 { return float64(valueOr(a.Bytes, 0)) })
+	// The old replica lists are padded to the longest one, so that the arrows line up.
 	before := make([]layout.Raw, n)
 	longest := 0
 	for i, a := range shown {

@@ -107,8 +107,8 @@ func valueTable(p *plans.Plan) []layout.TitledTable {
 	}
 	rows := layout.NewTable(layout.Left("block"), layout.Left("key"), layout.Left("change"), layout.Left("effect"))
 	for e := range p.Edits() {
-		if e.Values != nil {
-			rows.Add(e.Values.Entity.Words(), e.Item, valueEditWords(e.Values, e.Value), valueEffectWords(e.Value))
+		if block, value := e.Values, e.Value; block != nil {
+			rows.Add(block.Entity.Words(), e.Item, valueEditWords(block, value), valueEffectWords(value))
 		}
 	}
 	return []layout.TitledTable{{Title: "Values", Table: rows}}

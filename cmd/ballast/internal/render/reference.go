@@ -24,7 +24,7 @@ func Reference(w io.Writer, title, markdown string, o layout.Options) error {
 		t.Paragraph(layout.Bold, title)
 		t.Blank()
 		var inExample bool
-		var header []string
+		var header []string // This has the column names of the current table. It is nil outside of a table.
 		for line := range strings.SplitSeq(markdown, "\n") {
 			switch {
 			case strings.HasPrefix(line, "```"):
@@ -48,7 +48,8 @@ func Reference(w io.Writer, title, markdown string, o layout.Options) error {
 	})
 }
 
-// writeReferenceRow writes the first cells of a row as a term, and the last one as its definition.
+// writeReferenceRow writes the first cell of a row as a term, and the last one as its definition. The cells between
+// them follow the term in parentheses, such as "(default: 3)".
 func writeReferenceRow(t *layout.Writer, header, cells []string) {
 	last := min(len(header), len(cells)) - 1
 	term := cells[0]

@@ -29,8 +29,9 @@ func Result(w io.Writer, r apply.Result, o layout.Options) error {
 	return layout.Write(w, o, func(t *layout.Writer) {
 		done := countWords(r.Counts)
 		// A run can write nothing itself, and only wait for the moves that an earlier run has started.
-		onlyAwaitedMoves := r.Moves.Done > 0 && len(r.Applied) == 0 && r.Already == plans.Summary{}
-		// r.Finished only says that all steps were carried out. Some changes can still be missing then.
+		foundChangesInPlace := r.Already != plans.Summary{}
+		onlyAwaitedMoves := r.Moves.Done > 0 && len(r.Applied) == 0 && !foundChangesInPlace
+		// A run that has carried out all steps (r.Finished) is still incomplete if some declared changes are missing.
 		isIncomplete := r.Exit != apply.ExitDone
 		switch {
 		case isIncomplete && !r.Finished:
@@ -91,7 +92,7 @@ func writeVerdict(t *layout.Writer, r apply.Result) {
 		return
 	}
 	isMerge := r.Plan.Scope.ByKeys
-	if !isMerge { // A merge has its own advice.
+	if !isMerge { // For a merge, MergeNotes reports the changes that stay open.
 		t.Command("To see how to fix this", phrase.PlanCommand)
 	}
 }
@@ -128,6 +129,7 @@ var remainderTitles = []struct {
 	{plans.Conflict, "Conflicts with changes by somebody else during the run"},
 }
 
+// writeRemainder writes the requested changes that the cluster still lacks, under the headings of remainderTitles.
 func writeRemainder(t *layout.Writer, indent string, r apply.Result) {
 	remainder := r.Remainder
 	if t.ErrorsElsewhere {
@@ -198,7 +200,7 @@ func writeStopped(t *layout.Writer, r apply.Result) {
 		t.Wrapped("  ", r.WriteDelay.String())
 	}
 	blockedSeconds := 0.0
-	shownReasons := map[string]bool{}
+	shownReasons := map[string]bool{} // The blockers show these reasons, so the lists below do not repeat them.
 	for _, b := range r.Blockers {
 		blockedSeconds = max(blockedSeconds, b.Seconds)
 		shownReasons[b.Why] = true
@@ -311,8 +313,8 @@ var taskNouns = map[plans.Kind]string{
 	plans.DeleteTopic:   "topic deletion",
 }
 
-// writeNotDone writes the parts of a plan that were not done, each with its reason. The last argument has the
-// reasons that the user has just read, which are not repeated.
+// writeNotDone writes the parts of a plan that were not done, each with its reason. It does not repeat the
+// shownReasons, which the user has just read.
 func writeNotDone(t *layout.Writer, title string, items []apply.Left, shownReasons map[string]bool) {
 	if len(items) == 0 {
 		return
@@ -456,7 +458,7 @@ func writeReport(
 			return err
 		}
 	}
-	// The error already includes the notes about this run's own changes.
+	// The error above already includes the notes about this run's own changes, so only the other notes follow.
 	others := lists.Filter(notes, func(n merge.Note) bool { return !n.Own })
 	result.WriteString("\n")
 	if err := MergeNotes(&result, others, layout.Options{Width: 120, CompleteRemedy: o.CompleteRemedy}); err != nil {

@@ -62,29 +62,29 @@ func keysExplainPlan(p *plans.Plan) bool {
 // withCosts adds the cost of each block below the last line about that block.
 func withCosts(lines []changeLine, p *plans.Plan) (out []changeLine) {
 	work := p.Work()
-	edits := map[plans.Address][]plans.Edit{}
+	editsByCause := map[plans.Address][]plans.Edit{}
 	for e := range p.Edits() {
 		cause := e.Causes[0] // An edit with several causes is counted only once.
-		edits[cause] = append(edits[cause], e)
+		editsByCause[cause] = append(editsByCause[cause], e)
 	}
-	lastLine := map[plans.Address]int{}
+	lastLine := map[plans.Address]int{} // This has the index of the last line about each block.
 	for i, line := range lines {
 		for _, k := range line.keys {
 			lastLine[k.Address] = i
 		}
 	}
 	for i, line := range lines {
-		var copies plans.Work
+		var cost plans.Work
 		var caused []plans.Edit
 		for _, k := range line.keys {
 			if w := work[k.Address]; w != nil && lastLine[k.Address] == i {
-				copies.Copies += w.Copies
-				copies.Bytes += w.Bytes
-				caused = append(caused, edits[k.Address]...)
+				cost.Copies += w.Copies
+				cost.Bytes += w.Bytes
+				caused = append(caused, editsByCause[k.Address]...)
 			}
 		}
-		words := costWords(copies, caused)
-		if len(line.keys) == 1 {
+		words := costWords(cost, caused)
+		if len(line.keys) == 1 { // Effects do not add up like costs, so a line that groups several keys has none.
 			words = append(words, effectWords(caused)...)
 		}
 		out = append(out, line)
@@ -95,15 +95,15 @@ func withCosts(lines []changeLine, p *plans.Plan) (out []changeLine) {
 	return out
 }
 
-// costWords counts the copies, and the other work of some edits.
-func costWords(copies plans.Work, edits []plans.Edit) []string {
+// costWords describes the copies that cost counts, and the removals, leader moves and new partitions among the edits.
+func costWords(cost plans.Work, edits []plans.Edit) []string {
 	var counts plans.Summary
 	counts.Add(slices.Values(edits))
-	if copies.Copies > 0 {
+	if cost.Copies > 0 {
 		counts.ReplicasRemoved = 0 // A copy usually replaces a replica, so the removals would count the same moves again.
 	}
 	return NonEmpty(
-		CountIfAny("copies %s"+sizeSuffix(copies.Bytes), copies.Copies, "replica"),
+		CountIfAny("copies %s"+sizeSuffix(cost.Bytes), cost.Copies, "replica"),
 		CountIfAny("removes %s", counts.ReplicasRemoved, "replica"),
 		CountIfAny("moves %s", counts.LeadersMoved, "leader"),
 		CountIfAny("adds %s (cannot be undone)", counts.PartitionsAdded, "partition"),
@@ -132,9 +132,9 @@ func changedRules(k *plans.KeyChange) (words []string) {
 		return nil
 	}
 	before, after := ruleAttributes(k.Before), ruleAttributes(k.After)
-	either := maps.Clone(before)
-	maps.Copy(either, after)
-	for _, name := range slices.Sorted(maps.Keys(either)) {
+	allAttributes := maps.Clone(before)
+	maps.Copy(allAttributes, after)
+	for _, name := range slices.Sorted(maps.Keys(allAttributes)) {
 		if before[name] != after[name] {
 			from, to := cmp.Or(before[name], "unset"), cmp.Or(after[name], "unset")
 			words = append(words, fmt.Sprintf("%s.%s: %s -> %s", k.Field, name, from, to))

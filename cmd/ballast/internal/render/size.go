@@ -199,6 +199,7 @@ func BrokenLimits(r *sizing.Report) string {
 		if c.Verdict != sizing.Broken {
 			continue
 		}
+		// A broken check exceeds its limit with all brokers alive, or else only after one of them has failed.
 		m := c.Alive
 		when := ""
 		isExceededWithAllAlive := c.Alive != nil && c.Alive.Value > c.Alive.Limit

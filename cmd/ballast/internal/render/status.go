@@ -109,12 +109,13 @@ func writeProgress(t *layout.Writer, d *status.Report) {
 
 // statusNotices returns the errors and warnings of a status report, except its causes.
 func statusNotices(d *status.Report, o layout.Options) []diag.Diagnostic {
-	_, unread := findings.MissingController(d.UnexpectedUnread()) // A missing controller is among the causes.
+	// writeCauses reports a missing controller, so only the other failed reads get a notice here.
+	_, otherUnread := findings.MissingController(d.UnexpectedUnread())
 	return slices.Concat(
 		findingNotices(d, o),
 		paceNotices(d.Progress, o),
 		journalNotices(d, o),
-		findings.Unread(unread),
+		findings.Unread(otherUnread),
 	)
 }
 
@@ -158,7 +159,7 @@ func findingNotices(d *status.Report, o layout.Options) []diag.Diagnostic {
 	}
 	out := slices.Clone(afterCauses)
 	for i, f := range out {
-		if list := partitions[f.Code]; len(list) > layout.FoldNames {
+		if list := partitions[f.Code]; len(list) > layout.FoldNames { // The finding itself names a shorter list in full.
 			out[i].Detail += "\nAll of them: " + o.List(partitionNames(list))
 		}
 	}
@@ -171,7 +172,7 @@ func journalNotices(d *status.Report, o layout.Options) (out []diag.Diagnostic) 
 		out = append(out, newNotice(diag.SeverityWarning, summary, detail...))
 	}
 	seemsStopped := d.Unfinished && d.Holder == nil
-	// The lock is read only if the journal has an unfinished apply.
+	// Status tries to read the lock only for an unfinished apply, so a failed read implies that there is one.
 	if isHolderUnknown := d.IsUnread(state.PartLock); isHolderUnknown {
 		warn("An apply has not finished, and may still be running")
 	} else if seemsStopped && d.Pause == nil { // During a pause, the stop is intended.

@@ -57,7 +57,7 @@ func throttleTable(o layout.Options, r *status.Report) layout.Table {
 
 // throttledResources names the brokers or topics that have a throttle, or counts them.
 func throttledResources(o layout.Options, same []temporary.Throttle) string {
-	areFewEnoughToName := o.ShownCount(len(same), 1) == len(same)
+	areFewEnoughToName := o.ShownCount(len(same), 1) == len(same) // This allows two names, or all with -full.
 	switch {
 	case areFewEnoughToName:
 		return phrase.Fold(same, len(same), func(t temporary.Throttle) string { return Resource(t.Resource) })

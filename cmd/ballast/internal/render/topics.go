@@ -25,7 +25,7 @@ func Topics(w io.Writer, r *topics.Report, o layout.Options) error {
 		}
 		if len(r.Topics) > 0 {
 			isPipe := t.Width <= 0
-			tableWriter := *t
+			tableWriter := *t                   // The copy lets Full apply to this table only.
 			tableWriter.Full = t.Full || isPipe // A pipe gets all columns.
 			tableWriter.Table("", rows)
 			t.Blank()
@@ -118,6 +118,7 @@ func topicTable(o layout.Options, list []topics.Topic) (t layout.Table, notes []
 	add(layout.Left("managed by").Optional(7),
 		func(r row) bool { return r.ManagedBy != "" },
 		func(r row) any { return r.ManagedBy })
+	// addPrincipals adds the column of the writers or readers, and a note with those that all topics share.
 	addPrincipals := func(c layout.Column, verb string, principalsOf func(row) []string) {
 		common := commonPrincipals(list, principalsOf)
 		if len(common) > 0 {

@@ -19,7 +19,7 @@ const longValue = 60
 // configWords returns "OLD -> NEW" for a config, or only the new value if there is no old one.
 func configWords(k plans.ConfigChange) string {
 	after := valueWithSource(k.Name, k.After, k.AfterSource)
-	if k.Pins && k.Before != nil {
+	if k.Pins && k.Before != nil { // The value stays the same, but the topic no longer inherits it.
 		after += " (now set on the topic)"
 	}
 	isLong := func(value *string) bool { return value != nil && len(*value) > longValue }

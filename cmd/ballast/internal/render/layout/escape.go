@@ -101,7 +101,7 @@ func (v *visible) writeChunk(p []byte) error {
 		text = append(v.rest, p...)
 	}
 	out := v.buffer[:0]
-	for utf8.FullRune(text) {
+	for utf8.FullRune(text) { // The loop stops at the end, or before a character that the chunk cuts off.
 		// This fast path handles most of a document, which can be 100 MB long.
 		if n := printableASCII(text); n > 0 {
 			out = append(out, text[:n]...)
@@ -160,11 +160,11 @@ func fenced(language, text string, maxBytes int, toSeeAll string) (block string,
 		fence += "`"
 	}
 	text = strings.TrimRight(text, "\n") + "\n"
-	cut := ""
+	cutNotice := ""
 	if available := maxBytes - 2*len(fence); len(text) > available {
-		cut = "… cut for length. " + toSeeAll + "\n"
-		text = text[:max(0, available-len(cut))]
+		cutNotice = "… cut for length. " + toSeeAll + "\n"
+		text = text[:max(0, available-len(cutNotice))]
 		text = text[:strings.LastIndexByte(text, '\n')+1] // Keep only whole lines.
 	}
-	return fence + language + "\n" + text + cut + fence + "\n", strings.Count(text, "\n")
+	return fence + language + "\n" + text + cutNotice + fence + "\n", strings.Count(text, "\n")
 }

@@ -120,7 +120,7 @@ func (t *Writer) row(line, lastCell string) {
 		t.Line("%s", Raw(line))
 		return
 	}
-	cellStyle := Style(styles.FindString(lastCell))
+	cellStyle := Style(ansiSequence.FindString(lastCell)) // The first colour in the cell, or Plain.
 	indent := strings.Repeat(" ", Width(otherCells))
 	t.Painted(cellStyle, Raw(otherCells), indent, Uncoloured(lastCell))
 }
@@ -152,9 +152,9 @@ func fitColumns(columns []Column, widths []int, maxWidth int) (shown []int, hidd
 }
 
 // Uncoloured removes the ANSI sequences that Paint adds.
-func Uncoloured(text string) string { return styles.ReplaceAllString(text, "") }
+func Uncoloured(text string) string { return ansiSequence.ReplaceAllString(text, "") }
 
-var styles = regexp.MustCompile("\x1b\\[[0-9;]*m")
+var ansiSequence = regexp.MustCompile("\x1b\\[[0-9;]*m")
 
 // Width returns how many columns text takes on a terminal.
 func Width(text string) int {

@@ -30,7 +30,8 @@ const (
 	FoldNames = 10
 	// FoldPartitions limits the partitions of one topic.
 	FoldPartitions = 5
-	FoldBrokers    = 20
+	// FoldBrokers limits lists of brokers and log dirs, and the rows of every table that Writer.Tables writes.
+	FoldBrokers = 20
 	// FoldItems limits the lines of all other lists.
 	FoldItems = 10
 )
@@ -100,12 +101,12 @@ func (o Options) Paint(s Style, text string) Raw {
 	return Raw(string(s) + text + reset)
 }
 
-// Writer writes escaped text to a terminal or a pipe. Its methods return no errors: Write returns the first
-// one at the end.
+// Writer writes escaped text to a terminal or a pipe. Its methods return no errors. The function Write, which
+// creates the Writer, returns the first error at the end.
 type Writer struct {
 	Options
 	w *bufio.Writer
-	// repairs has the text of each repair remedy that was already written, so that it is not repeated.
+	// repairs has the text of the remedies already written that rebuild lost replicas. Remedies does not repeat them.
 	repairs []string
 }
 
@@ -141,7 +142,8 @@ func (t *Writer) Verbatim(format string, args ...any) {
 	t.w.WriteString(FormatEscaped(phrase.OneLine, format, args) + "\n")
 }
 
-// Remedies completes remedies, and writes them. Several problems can share a repair, which is written only once.
+// Remedies writes each remedy after passing it through Complete. Several problems can share a remedy that rebuilds
+// lost replicas. Such a remedy is written only once.
 func (t *Writer) Remedies(indent string, remedies ...diag.Remedy) {
 	for _, r := range remedies {
 		r = t.Complete(r)
