@@ -81,7 +81,7 @@ func movesInFlight(c *clusterModel, topics []*topicModel) []plans.InFlight {
 				Removing:  p.Removing,
 				Ours:      c.ownsMove(t, p),
 			}
-			move.StarterUnknown = !c.knowsOwnMoves()
+			move.StarterUnknown = !move.Ours && !c.knowsOwnMoves
 			move.Cause = causeInFlight(c, t, p, move.Ours)
 			move.Wanted = move.Cause != ""
 			out = append(out, move)

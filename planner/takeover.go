@@ -16,11 +16,6 @@ func (c *clusterModel) ownsMove(t *topicModel, p *state.Partition) bool {
 	return p.InFlight() && c.ours != nil && c.ours(state.TopicPartition{Topic: t.name, Partition: p.ID}, p.Target())
 }
 
-// knowsOwnMoves reports whether the journal was read. If not, ownsMove is false for ballast's own moves, too.
-func (c *clusterModel) knowsOwnMoves() bool {
-	return c.ours != nil && !c.snapshot.IsUnread(state.PartJournal)
-}
-
 // demotionOf returns the reordered replica list with which a partition changes its leader at once, before any copy
 // (plans.Assignment.Interim). The argument after is the partition's list at the end of the plan.
 // The result is nil unless a broker with leaders = false leads the partition, or is its preferred leader.

@@ -289,7 +289,7 @@ func judgeDrain(c *clusterModel, b *brokerModel, t *topicModel, p *state.Partiti
 	case stays:
 		return whyUnchanged(c, t, p)
 	case isLeaving && !applyAwaitsMove:
-		if !c.knowsOwnMoves() {
+		if !c.knowsOwnMoves {
 			return hindrance{plans.Waiting, "they are still moving"}
 		}
 		return hindrance{plans.Waiting, "another tool still moves them"}

@@ -30,7 +30,11 @@ func (ws *workspace) openJournal(ctx context.Context, p *plans.Plan) error {
 	declared := ws.Loaded.Desired.Journal
 	switch {
 	case ws.Options.LocalJournal != "":
-		return ws.openLocalJournal(ws.Options.LocalJournal)
+		if err := ws.openLocalJournal(ws.Options.LocalJournal); err != nil {
+			return err
+		}
+		ws.Journal.IsStandIn = declared.Backend == config.KafkaJournal
+		return nil
 	case declared.Backend != config.KafkaJournal:
 		// CI jobs keep the journal outside of the checkout, so that a pull request cannot supply a forged one.
 		return ws.openLocalJournal(cmp.Or(os.Getenv("BALLAST_JOURNAL_DIR"), ws.Options.Dir))

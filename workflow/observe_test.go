@@ -158,3 +158,19 @@ func TestAMoveThatEndsWhileAPlanReadsTheClusterIsStillBallasts(t *testing.T) {
 		})
 	}
 }
+
+func TestALocalJournalInPlaceOfTheTopicCannotTellWhoHasStartedAMove(t *testing.T) {
+	for backend, isUnknown := range map[string]bool{"kafka": true, "local": false} {
+		ws := workspaceOf(t, prodBlock+`journal { backend = "`+backend+`" }`+"\n"+`topic "a" { ignore_config = ["*"] }`)
+		ws.Options.LocalJournal = t.TempDir()
+		snap := snapshotOf("a")
+		snap.Brokers = append(snap.Brokers, state.Broker{ID: 2, Host: "kafka-2", Port: 9092, Alive: true})
+		box := useCluster(t, ws, snap)
+		box.StallMove("a", 0)
+		must(t, box.ForeignReassignment("a", 0, 2))
+		inFlight := Plan(t.Context(), ws.Options).Plan.InFlight
+		if len(inFlight) != 1 || inFlight[0].StarterUnknown != isUnknown {
+			t.Errorf("with a %s journal, the moves are %+v, want one with StarterUnknown = %t", backend, inFlight, isUnknown)
+		}
+	}
+}

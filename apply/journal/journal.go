@@ -53,6 +53,10 @@ type Log interface {
 // Journal reads and writes the records of a Log, and maintains the State that they add up to. It is not
 // safe for concurrent use.
 type Journal struct {
+	// IsStandIn is true for a local journal that is used in place of the configured topic, as during an outage. It
+	// lacks the records in that topic, so a move that it does not have can still be ballast's.
+	IsStandIn bool
+
 	log     Log
 	cluster string
 	locked  bool

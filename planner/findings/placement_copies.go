@@ -47,11 +47,10 @@ func stuckForeignMoves(p *placedPlan) []Finding {
 		}
 	}
 	found := StuckMoves(p.config, p.live, foreign) // It returns at most one finding.
-	// A plan without a journal cannot tell who has started a move. StarterUnknown is then set for all moves, so it is
-	// enough to look at the first.
-	if len(found) > 0 && p.plan.InFlight[0].StarterUnknown {
+	mayBeOurs := slices.ContainsFunc(p.plan.InFlight, func(m plans.InFlight) bool { return m.StarterUnknown })
+	if len(found) > 0 && mayBeOurs {
 		found[0].Summary = "A dead broker is the target of the move of " + phrase.List("%s", found[0].Partitions)
-		found[0].Detail = "Such a move cannot finish. If ballast has started it, apply replaces it. " +
+		found[0].Detail = "Such a move cannot finish. If it is in the journal, apply replaces it. " +
 			"Otherwise ballast cannot repair its partition until the move is cancelled."
 	}
 	return found

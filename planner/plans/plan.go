@@ -125,8 +125,8 @@ type InFlight struct {
 	Removing  []state.BrokerID `json:"removing,omitempty"`
 	// Ours is true if the journal shows that ballast started the reassignment.
 	Ours bool `json:"ours"`
-	// StarterUnknown is true if the plan was made without the journal, as from a snapshot file. Ours is then false,
-	// whoever started the reassignment.
+	// StarterUnknown is true if the plan was made without the configured journal, as from a snapshot file or with
+	// -local-journal. Ours is then false, although ballast may have started the reassignment.
 	StarterUnknown bool `json:"starter_unknown,omitempty"`
 	// Wanted is true if the reassignment ends with the planned replicas. Apply then waits
 	// for it and submits nothing.

@@ -96,12 +96,16 @@ func (h *Health) RunningMove(tp state.TopicPartition) *event.Blocker {
 		return event.PartitionBlocker("own_move", tp, event.NoBroker, "",
 			"ballast is still moving it to %v", p.Target()).With(CancelOwnMoves).UntilMoved()
 	}
+	starter := "another tool"
+	if h.session.Journal.IsStandIn {
+		starter = "a run that is not in this journal"
+	}
 	if down := state.Without(p.Adding, h.session.View.Live(p.Adding)); len(down) > 0 {
 		return event.PartitionBlocker("foreign_move", tp, down[0], "That move cannot finish unless the broker comes back.",
-			"another tool is moving it to broker %d, which is down", down[0]).
+			"%s is moving it to broker %d, which is down", starter, down[0]).
 			With(plans.CancelForeignMoves(h.session.View.Snapshot, tp)...).UntilMoved()
 	}
 	remedy := diag.Remedy{Purpose: "Wait, or cancel all moves", Command: phrase.CancelAllCommand}
 	return event.PartitionBlocker("foreign_move", tp, event.NoBroker, "",
-		"another tool is moving it to %v", p.Target()).With(remedy).UntilMoved()
+		"%s is moving it to %v", starter, p.Target()).With(remedy).UntilMoved()
 }
