@@ -158,7 +158,7 @@ func (c *change) refuseUnexpected(live string, expected []string) {
 // markPossiblyReverted makes a change conflict because the cluster has the old value, although an earlier run
 // has sent the new one. See repeatWithin. The argument live describes the value in the cluster.
 func (c *change) markPossiblyReverted(live string) {
-	c.refuse(live + ", although a run that ended early has sent the new value. Somebody may have reverted it")
+	c.refuse(live + ", although a run that ended early has sent the new value. That value never arrived, or was reverted")
 }
 
 // expectIfNew makes a change expect the current live values, if it expects no value yet. That is the

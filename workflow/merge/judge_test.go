@@ -156,7 +156,7 @@ func TestADeletionIsBoundToTheIDOfItsTopic(t *testing.T) {
 
 func TestAFactorIsJudgedPerPartition(t *testing.T) {
 	const conflict = `Conflict: topic "a": replication_factor: `
-	const possiblyReverted = ", although a run that ended early has sent the new value. Somebody may have reverted it."
+	const possiblyReverted = ", although a run that ended early has sent the new value. That value never arrived, or was reverted."
 	const pinned = "topic \"a\" {\n replication_factor = 3\n replicas { pin = { \"0\" = [1, 2, 3] } }\n}"
 	moving := clusterWithFactors(4, 3)
 	moving.Topics[0].Partitions[0].Removing = []state.BrokerID{1}
