@@ -363,6 +363,36 @@ func TestAReportSeesTheFinishedMovesOfARunThatHasEnded(t *testing.T) {
 	}
 }
 
+func TestAReportSeesTheEarlierValuesOfAThrottle(t *testing.T) {
+	key := temporary.TopicKey("a", state.FollowerList)
+	set := func(values ...string) Record {
+		settings := []temporary.Setting{{Key: key, Ours: values}}
+		return Record{Kind: KindWrite, At: noon.Add(time.Second), Write: &Write{Op: OpSet, Settings: settings}}
+	}
+	released := Record{Kind: KindReleased, At: noon.Add(time.Second), Released: []temporary.Key{key}}
+	for name, s := range map[string]*State{
+		"released and set again": stateAfter(set("0:4"), released, set("2:4")),
+		"rewritten often":        stateAfter(set("0:4"), set("0:4", "1:4"), set("1:4", "2:4")),
+	} {
+		if seen := s.withFinishedSince(noon).Setting(key); !seen.IsOurs(new("0:4")) || *seen.Latest() != "2:4" {
+			t.Errorf("%s: the report sees %q, want 0:4 among them, and 2:4 last", name, seen.Ours)
+		}
+	}
+}
+
+func TestAReportSeesTheEarlierTargetOfAMoveUntilKafkaHasAnswered(t *testing.T) {
+	move := plans.Move{Topic: "a", After: []state.BrokerID{2}}
+	retarget := Retarget{TopicPartition: move.Key(), Earlier: []state.BrokerID{1}}
+	write := &Write{Op: opReassign, Moves: []plans.Move{move}, Retargets: []Retarget{retarget}}
+	s := stateAfter(
+		Record{Kind: KindWrite, At: noon.Add(-time.Second), Write: write},
+		Record{Kind: KindAnswer, At: noon.Add(time.Second), Answer: &Answer{}},
+	)
+	if !s.withFinishedSince(noon).OwnsMove(move.Key(), retarget.Earlier) {
+		t.Error("the report takes the earlier move for another tool's")
+	}
+}
+
 func TestANewPlanForgetsTheProgressOfTheLastOne(t *testing.T) {
 	moves := []plans.Move{{Topic: "a"}}
 	first := planOf(1)

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"ballast/apply/temporary"
+	"ballast/internal/lists"
 	"ballast/planner/plans"
 	"ballast/state"
 )
@@ -38,11 +39,11 @@ func (s *State) noteFinished(r Record) {
 		f.Moves = r.Moves
 		f.LogDirMoves = r.LogDirMoves
 	case r.Kind == KindWrite && r.Write.Op == opReassign:
-		for _, move := range r.Write.Moves {
-			if replaced, isReplacement := s.Moves[move.Key()]; isReplacement {
-				f.Moves = append(f.Moves, replaced)
-			}
-		}
+		f.Moves = s.movesReplacedBy(r.Write)
+	case r.Kind == KindAnswer && s.Last.Write != nil:
+		f.Moves = s.movesRetargetedBy(s.Last.Write)
+	case r.Kind == KindWrite && r.Write.Op == OpSet:
+		f.Settings = s.valuesDroppedBy(r.Write)
 	case r.Kind == KindReleased:
 		for _, key := range r.Released {
 			if setting := s.Setting(key); setting != nil {
@@ -55,9 +56,43 @@ func (s *State) noteFinished(r Record) {
 	}
 }
 
+// movesReplacedBy returns the recorded moves of the partitions that a write reassigns again.
+func (s *State) movesReplacedBy(w *Write) (replaced []plans.Move) {
+	for _, move := range w.Moves {
+		if earlier, exists := s.Moves[move.Key()]; exists {
+			replaced = append(replaced, earlier)
+		}
+	}
+	return replaced
+}
+
+// movesRetargetedBy returns the moves to which a write has given a new target, each with its earlier target. Such a
+// move runs until Kafka answers the write, which can be long after the write was recorded.
+func (s *State) movesRetargetedBy(w *Write) (earlier []plans.Move) {
+	for _, r := range w.Retargets {
+		move := s.Moves[r.TopicPartition]
+		move.After = r.Earlier
+		earlier = append(earlier, move)
+	}
+	return earlier
+}
+
+// valuesDroppedBy returns the recorded settings that a write replaces. Their field Ours has only the values that the
+// new records no longer list as ballast's.
+func (s *State) valuesDroppedBy(w *Write) (dropped []temporary.Setting) {
+	for _, next := range w.Settings {
+		earlier := s.Settings[next.Key]
+		earlier.Ours = lists.Filter(earlier.Ours, func(value string) bool { return !next.IsOurs(&value) })
+		if len(earlier.Ours) > 0 {
+			dropped = append(dropped, earlier)
+		}
+	}
+	return dropped
+}
+
 // ReadAsOf reads the journal for a command that has read the cluster first. Pass the time at which that read began.
 // The result still has the moves and temporary settings that a run has finished since then, so it matches the read.
-// Do not base a write on the result, unless j holds the lock. ReadAsOf fails as Read does.
+// A plan can be made from it, since a run checks its plan again under the lock. ReadAsOf fails as Read does.
 func (j *Journal) ReadAsOf(ctx context.Context, began time.Time) (*State, error) {
 	recorded, err := j.Latest(ctx)
 	if j.locked {
@@ -87,7 +122,12 @@ func (s *State) withFinishedSince(since time.Time) *State {
 			addMissing(with.LogDirMoves, move.Request(), move)
 		}
 		for _, setting := range f.Settings {
-			addMissing(with.Settings, setting.Key, setting)
+			// The latest record of a setting counts, together with the values of the earlier ones.
+			if latest, exists := with.Settings[setting.Key]; exists {
+				latest.Ours = slices.Concat(setting.Ours, latest.Ours)
+				setting = latest
+			}
+			with.Settings[setting.Key] = setting
 		}
 	}
 	return &with
