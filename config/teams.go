@@ -160,6 +160,24 @@ func readTopicGlobs(b *block) []string {
 	return globs
 }
 
+// MayDeclareTeam reports whether a directory has a team block with this name, for whichever cluster. It also reports
+// true if the team blocks cannot be read, because the answer is then unknown.
+func MayDeclareTeam(dir, name string) bool {
+	loaded := Load(dir, Options{Offline: true, Blocks: []string{"team"}})
+	if loaded.Desired == nil {
+		return true
+	}
+	// Search the syntax, because Desired.Teams lacks the teams that are limited to some clusters.
+	for _, f := range loaded.files {
+		for _, b := range f.Body.Blocks {
+			if b.Type == "team" && slices.Contains(b.Labels, name) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
 // readTeams reads the team blocks, and sorts them by name.
 func (l *loader) readTeams(j Journal) []Team {
 	// The default name is always reserved, because another configuration on the same cluster can use it.

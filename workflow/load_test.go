@@ -69,3 +69,18 @@ func TestAPolicyCanNameEachFieldThatAnEditCanHave(t *testing.T) {
 		}
 	}
 }
+
+func TestAClusterBlockFreesATeamsFolderOnlyIfTheTeamIsCertainlyUndeclared(t *testing.T) {
+	const refused = `is a folder of team "t"`
+	for name, test := range map[string]struct{ top, want string }{
+		"a team of all clusters":    {`team "t" { topics = ["t*"] }`, refused},
+		"a team of one cluster":     {"team \"t\" {\n topics = [\"t*\"]\n clusters = [\"prod\"]\n}", refused},
+		"a team with broken syntax": {`team "t" { topics = [ }`, refused},
+		"another team":              {`team "u" { topics = ["u*"] }`, ""},
+		"an error in another block": {"topic \"a\" {\n partitions = = 1\n}\n", ""},
+	} {
+		folder := filepath.Join(workspaceOf(t, prodBlock+devBlock+test.top).Options.Dir, "teams", "t")
+		writeConfig(t, folder, prodBlock)
+		expectError(t, name, refuseTeamFolder(folder), test.want)
+	}
+}

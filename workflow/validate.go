@@ -120,17 +120,14 @@ func topFolderOf(dir string) (top, team string) {
 }
 
 // isIndependent reports whether a directory below teams/NAME is a separate configuration. It must have a
-// cluster block, and the top folder must not declare that team.
+// cluster block, and the top folder must not declare that team for any cluster.
 func isIndependent(dir, top, team string) bool {
-	if len(config.ClusterNames(dir)) == 0 {
-		return false
-	}
-	teams := config.Load(top, config.Options{Offline: true, Blocks: []string{"team"}})
-	return !declaresTeam(teams.Desired, team)
+	hasClusterBlock := len(config.ClusterNames(dir)) > 0
+	return hasClusterBlock && !config.MayDeclareTeam(top, team)
 }
 
 func declaresTeam(d *config.Desired, name string) bool {
-	return d != nil && slices.ContainsFunc(d.Teams, func(t config.Team) bool { return t.Name == name })
+	return slices.ContainsFunc(d.Teams, func(t config.Team) bool { return t.Name == name })
 }
 
 // refuseTeamFolder returns an error for a team's folder. Used alone, it would lack the defaults and policies of
