@@ -170,7 +170,7 @@ func (m *mergeRun) chooseCursor(
 	if moved, err := h.HasMoved(ctx, c.Commit, c.Dir); moved || err != nil {
 		return name, c, err
 	}
-	return "", c, m.labelIsTaken("the directory " + phrase.Quote(c.Dir))
+	return "", c, m.labelIsTaken("the directory "+phrase.Quote(c.Dir), "")
 }
 
 // renamedCursor returns the cursor of the cluster's previous label. The name is "" if the cluster block was
@@ -195,13 +195,13 @@ func renamedCursor(
 	return "", journal.Cursor{}, nil
 }
 
-func (m *mergeRun) labelIsTaken(by string) error {
+func (m *mergeRun) labelIsTaken(by, sinceNote string) error {
 	return diag.Fail("Another configuration has the label "+phrase.Quote(m.ws.Loaded.Desired.Cluster.Name),
-		"On this Kafka cluster, that label belongs to %s. Nothing was applied. "+
+		"%sOn this Kafka cluster, that label belongs to %s. Nothing was applied. "+
 			"If this is a rerun of an old job, you can ignore this error.\n"+
 			"If the directory has moved here, commit it exactly as it was applied last, and run this job again.\n"+
 			"Otherwise, give this cluster block another label. Then pass the last commit that was applied:\n  %s",
-		by, m.suggestSince("COMMIT"))
+		sinceNote, by, m.suggestSince("COMMIT"))
 }
 
 // adviseFreshStart returns the second half of a sentence that advises starting again from the head.

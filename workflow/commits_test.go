@@ -304,6 +304,32 @@ func TestAShallowCloneDoesNotHideTheCursorOfAnEarlierLabel(t *testing.T) {
 	expectError(t, "the merge", err, "too shallow")
 }
 
+func TestAnOldJobInAShallowCloneCanBeIgnored(t *testing.T) {
+	t.Parallel()
+	r := newRepository(t)
+	first := r.commit(configs{"kafka": prodBlock})
+	r.cutHistory(r.commit(configs{"kafka": prodBlock}))
+	m := r.merge()
+	c := journal.Cursor{Cluster: "prod", Dir: "kafka", Commit: r.commit(nil), FirstCommit: first}
+	_, _, err := m.chooseCursor(t.Context(), map[string]journal.Cursor{"prod": c})
+	expectError(t, "the old job", err, "If this is a rerun of an old job, you can ignore this error")
+}
+
+func TestAMergeSaysThatItRefusesSince(t *testing.T) {
+	t.Parallel()
+	r := newRepository(t)
+	r.commit(configs{"kafka": prodBlock})
+	tree, foreign := r.git("rev-parse", "HEAD:kafka"), strings.Repeat("1", 40)
+	r.commit(configs{"kafka": prodBlock + devBlock})
+	m := r.merge()
+	m.options.Since = "HEAD"
+	for name, trees := range map[string]map[string]string{"a commit fits": {foreign: tree}, "none fits": nil} {
+		c := journal.Cursor{Cluster: "prod", Dir: "kafka", Commit: foreign, FirstCommit: foreign, Trees: trees}
+		_, _, err := m.chooseCursor(t.Context(), map[string]journal.Cursor{"prod": c})
+		expectError(t, name, err, `-since "HEAD" was refused`)
+	}
+}
+
 func TestAFailureOfGitIsNotTakenForALostJournal(t *testing.T) {
 	r := newRepository(t)
 	parent := r.commit(nil)

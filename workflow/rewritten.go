@@ -19,63 +19,123 @@ import (
 // continueInOtherHistory returns the cursor to continue from if the job has a usable -since. Otherwise it returns an
 // error that says how to continue. The argument why explains why the last applied commit cannot be used.
 func (m *mergeRun) continueInOtherHistory(ctx context.Context, c journal.Cursor, why error) (journal.Cursor, error) {
-	h := m.history
-	hasFirstCommit, err := h.Contains(ctx, c.FirstCommit)
+	if m.options.Since == "" {
+		return c, m.explainOtherHistory(ctx, c, why, "")
+	}
+	isOtherRepository, err := m.isOtherRepository(ctx, c)
 	if err != nil {
 		return c, err
 	}
-	isOtherRepository := c.FirstCommit != "" && !hasFirstCommit
-	isSameRepoAndDir := !isOtherRepository && c.Dir == h.Dir
-	if m.options.Since != "" {
-		// In the same repository and directory, any -since is accepted. Elsewhere, the cursor may belong to another
-		// configuration, so the commit of -since must have the files that were applied last.
-		moved, hasSameFiles, err := m.moveCursor(ctx, c)
-		if err != nil || hasSameFiles || isSameRepoAndDir {
-			return moved, err
-		}
-	}
-	byTree, err := h.CommitsByTree(ctx, h.Head)
+	moved, hasAppliedFiles, err := m.moveCursor(ctx, c)
 	if err != nil {
 		return c, err
 	}
+	// A cursor from elsewhere may belong to another configuration. Only equal files prove that it belongs to this one.
+	isFromElsewhere := isOtherRepository || c.Dir != m.history.Dir
+	if isFromElsewhere && !hasAppliedFiles {
+		sinceNote := fmt.Sprintf("-since %s was refused. In another repository or directory, "+
+			"it must name a commit with exactly the files that were applied last.\n", phrase.Quote(m.options.Since))
+		return c, m.explainOtherHistory(ctx, c, why, sinceNote)
+	}
+	return moved, nil
+}
+
+// explainOtherHistory returns the error that stops the job, with the advice that fits. It never returns nil.
+// sinceNote is a line that says why -since was refused, or "".
+func (m *mergeRun) explainOtherHistory(ctx context.Context, c journal.Cursor, why error, sinceNote string) error {
 	stop := func(advice string) error {
 		return diag.Fail("Cannot compare with the commit that was applied last",
-			"Nothing was applied, because %v. If this is a rerun of an old job, you can ignore this error.\n%s",
-			why, advice)
+			"%sNothing was applied, because %v. If this is a rerun of an old job, you can ignore this error.\n%s",
+			sinceNote, why, advice)
 	}
-	// sameFiles is the commit in the head's history that has the files that were applied last, or "".
-	sameFiles := byTree[c.Trees[c.Commit]] // c.Trees maps a commit to its tree id, and byTree maps the id back.
+
 	lastShared, err := m.lastSharedCommit(ctx, c)
 	if err != nil {
-		return c, err
+		return err
 	}
-	isOldJob := lastShared == h.Head // The head is an applied commit, or an ancestor of one.
-	// sameFiles must not be older than lastShared. Suppose that jobs have applied A, B and a revert of B, and a force
-	// push then drops the revert. A has the files that were applied last, but continuing from A would apply B again.
-	wouldRepeatMerges, err := h.Precedes(ctx, sameFiles, lastShared)
+	replacement, err := m.replacementOfLastApplied(ctx, c, lastShared)
 	if err != nil {
-		return c, err
+		return err
 	}
-	isHeadOlder, err := h.Precedes(ctx, h.Head, c.Commit)
+	if replacement != "" {
+		return stop("After a force push or a move to this repository, " +
+			"continue from the commit that has the same files:\n  " + m.suggestSince(replacement))
+	}
+
+	owner, err := m.otherOwnerOfLabel(ctx, c)
 	if err != nil {
-		return c, err
+		return err
 	}
-	canContinueFromSame := sameFiles != "" && !isOldJob && !wouldRepeatMerges
-	switch {
-	case canContinueFromSame:
-		return c, stop("After a force push or a move to this repository, " +
-			"continue from the commit that has the same files:\n  " + m.suggestSince(sameFiles))
-	case isOtherRepository:
-		return c, m.labelIsTaken(fmt.Sprintf("another repository, whose first commit is %.12s", c.FirstCommit))
-	case c.Dir != h.Dir && !isHeadOlder: // An older head may predate a move of the directory.
-		return c, m.labelIsTaken("the directory " + phrase.Quote(c.Dir))
-	case lastShared != "":
-		return c, stop("After a force push, continue from the last applied commit that is left. " +
+	if owner != "" {
+		return m.labelIsTaken(owner, sinceNote)
+	}
+
+	if lastShared != "" {
+		return stop("After a force push, continue from the last applied commit that is left. " +
 			"The changes of dropped commits stay in the cluster. " +
-			"Those of rewritten commits can be repeated, although somebody has undone them by hand:\n  " +
+			"The changes of rewritten commits can be applied again, even if somebody has undone them by hand:\n  " +
 			m.suggestSince(lastShared))
 	}
-	return c, stop("After a force push, " + m.adviseFreshStart())
+	return stop("After a force push, " + m.adviseFreshStart())
+}
+
+// replacementOfLastApplied returns a commit in the head's history that has the files that were applied last. It returns
+// "" if there is none, or if continuing from it would apply a merge twice. lastShared comes from lastSharedCommit.
+func (m *mergeRun) replacementOfLastApplied(ctx context.Context, c journal.Cursor, lastShared string) (string, error) {
+	h := m.history
+	if lastShared == h.Head {
+		return "", nil // Jobs have already applied the head's whole history.
+	}
+	commitOfTree, err := h.CommitsByTree(ctx, h.Head)
+	if err != nil {
+		return "", err
+	}
+	appliedTree := c.Trees[c.Commit]
+	replacement := commitOfTree[appliedTree]
+	// Suppose that jobs have applied A, B and a revert of B, and a force push then drops the revert. A has the files
+	// that were applied last, but continuing from A would apply B again.
+	wouldRepeatMerges, err := h.Precedes(ctx, replacement, lastShared)
+	if err != nil || wouldRepeatMerges {
+		return "", err
+	}
+	return replacement, nil
+}
+
+// otherOwnerOfLabel describes the other repository or directory that a cursor belongs to. It returns "" if the cursor
+// can belong to this configuration.
+func (m *mergeRun) otherOwnerOfLabel(ctx context.Context, c journal.Cursor) (string, error) {
+	h := m.history
+	isHeadOlder, err := h.Precedes(ctx, h.Head, c.Commit)
+	if err != nil {
+		return "", err
+	}
+	if isHeadOlder {
+		// The last applied commit descends from the head, so it is from this repository. Its directory proves nothing,
+		// because the configuration may have moved in between.
+		return "", nil
+	}
+	isOtherRepository, err := m.isOtherRepository(ctx, c)
+	switch {
+	case err != nil:
+		return "", err
+	case isOtherRepository:
+		return fmt.Sprintf("another repository, whose first commit is %.12s", c.FirstCommit), nil
+	case c.Dir != h.Dir:
+		return "the directory " + phrase.Quote(c.Dir), nil
+	}
+	return "", nil
+}
+
+// isOtherRepository reports whether the head's history lacks the first commit of the cursor's repository.
+func (m *mergeRun) isOtherRepository(ctx context.Context, c journal.Cursor) (bool, error) {
+	if c.FirstCommit == "" {
+		return false, nil // The cursor does not say which repository it is from.
+	}
+	hasFirstCommit, err := m.history.Contains(ctx, c.FirstCommit)
+	if err != nil {
+		return false, err
+	}
+	return !hasFirstCommit, nil
 }
 
 // lastSharedCommit returns the latest common ancestor of the head and an applied commit, or "".
@@ -92,32 +152,34 @@ func (m *mergeRun) lastSharedCommit(ctx context.Context, c journal.Cursor) (stri
 
 // moveCursor replaces the commits of a cursor with commits that have the same files, if the history of -since
 // has any. It reports whether the commit of -since has the same files as the last applied commit.
-func (m *mergeRun) moveCursor(ctx context.Context, c journal.Cursor) (_ journal.Cursor, hasSameFiles bool, err error) {
+func (m *mergeRun) moveCursor(
+	ctx context.Context, c journal.Cursor,
+) (_ journal.Cursor, hasAppliedFiles bool, err error) {
 	since, err := m.history.Resolve(ctx, m.options.Since)
 	if err != nil {
 		return c, false, err
 	}
-	byTree, err := m.history.CommitsByTree(ctx, since)
+	commitOfTree, err := m.history.CommitsByTree(ctx, since)
 	if err != nil {
 		return c, false, err
 	}
 	c.Open, c.Behind = slices.Clone(c.Open), slices.Clone(c.Behind)
 	for i, k := range c.Open {
-		if same := byTree[k.SinceTree]; same != "" {
+		if same := commitOfTree[k.SinceTree]; same != "" {
 			c.Open[i].Since, c.Open[i].SinceDir = same, m.history.Dir
 		}
 	}
 	for i, applied := range c.Behind {
-		if same := byTree[c.Trees[applied.Commit]]; same != "" {
+		if same := commitOfTree[c.Trees[applied.Commit]]; same != "" {
 			c.Behind[i].Commit, c.Behind[i].Dir = same, m.history.Dir
 		}
 	}
-	hasSameFiles = byTree[c.Trees[c.Commit]] == since
-	if hasSameFiles {
-		// Do not replace c.Commit: it must get into c.Earlier when this run records its own commit. A job in the old
-		// repository then sees that it is behind.
+	hasAppliedFiles = commitOfTree[c.Trees[c.Commit]] == since
+	if hasAppliedFiles {
+		// The cursor now belongs to this directory and repository, but c.Commit still names the old commit. This run
+		// later moves it to c.Earlier. A job in the old repository finds its commit there, and knows that it is behind.
 		c.Dir = m.history.Dir
 		c.FirstCommit = "" // lockCursor fills in the first commit of this repository.
 	}
-	return c, hasSameFiles, nil
+	return c, hasAppliedFiles, nil
 }
