@@ -143,8 +143,7 @@ func (r *applyRun) confirmNewPlan(ctx context.Context, planned Planned) error {
 	if err := r.useNewPlan(planned, merge.Notes{}); err != nil {
 		return err
 	}
-	isAttended := !r.request.AutoApprove
-	if err := r.checkCheckout(ctx, isAttended); err != nil {
+	if err := r.checkCheckout(ctx, r.failOnlyIfAutoApproved()); err != nil {
 		return err
 	}
 	if err := r.checkUnattendedLosses(ctx, planned.Snapshot); err != nil {

@@ -28,8 +28,8 @@ func (r *applyRun) approve(ctx context.Context, p *plans.Plan, live *state.Snaps
 	if isNewPlan {
 		// This process has just made the plan from the configuration, so only the checkout needs another check.
 		// A CI job may have applied a newer commit while this process waited for confirmation or for the lock.
-		const isAttended = false // Whoever confirmed the plan did not know of such a merge.
-		return r.checkCheckout(ctx, isAttended)
+		// That stops even a confirmed run, because the person who confirmed it did not know of the commit.
+		return r.checkCheckout(ctx, failIfBehind)
 	}
 	if r.request.Resume {
 		r.ws.Options.Reporter.Resuming(p)
@@ -40,8 +40,7 @@ func (r *applyRun) approve(ctx context.Context, p *plans.Plan, live *state.Snaps
 		return err
 	}
 	if !r.request.Resume {
-		isAttended := !r.request.AutoApprove
-		if err := r.checkCheckout(ctx, isAttended); err != nil {
+		if err := r.checkCheckout(ctx, r.failOnlyIfAutoApproved()); err != nil {
 			return err
 		}
 	}
@@ -85,30 +84,35 @@ func (r *applyRun) checkUnattendedLosses(ctx context.Context, live *state.Snapsh
 			unrequested = append(unrequested, e.Key)
 		}
 	}
-	if len(unrequested) > 0 {
-		// A pending merged change also requests its loss. If assessOpenChanges fails, the losses stay unrequested.
-		cursor := r.ws.cursorIn(ctx, r.ws.Journal.LastRead())
-		open, _ := r.ws.assessOpenChanges(ctx, cursor, observation{snapshot: live})
-		for _, change := range lists.Filter(open, merge.Open.IsPending) {
-			unrequested = slices.DeleteFunc(unrequested, func(key plans.Key) bool { return key == change.Key })
-		}
+	if len(unrequested) == 0 {
+		return nil
+	}
+	// A pending merged change also requests its loss. If assessOpenChanges fails, the losses stay unrequested.
+	cursor := r.ws.cursorIn(ctx, r.ws.Journal.LastRead())
+	open, assessErr := r.ws.assessOpenChanges(ctx, cursor, observation{snapshot: live})
+	for _, change := range lists.Filter(open, merge.Open.IsPending) {
+		unrequested = slices.DeleteFunc(unrequested, func(key plans.Key) bool { return key == change.Key })
 	}
 	if len(unrequested) == 0 {
 		return nil
 	}
 	summary := "This plan deletes records, but no merged commit asks for that"
+	next := "Somebody may have changed these settings by hand. To keep the records, declare the live values.\n" +
+		"To delete them, name each setting with -target, or leave out -auto-approve."
 	switch {
 	case isUnread:
 		summary = "This plan deletes records, and the journal with the merges cannot be read"
 	case isLocal && !getsMerges:
 		summary = "This plan deletes records, and -local-journal hides the merges"
+	case assessErr != nil:
+		summary = "This plan deletes records, and ballast cannot check whether a merged commit asks for that"
+		next = "The cause: " + assessErr.Error() + "\n" + next
 	}
 	return &apply.Refusal{
 		Code:    "unattended_loss",
 		Summary: summary,
 		Items:   lists.Map(unrequested, plans.Key.Target),
-		Next: "Somebody may have changed these settings by hand. To keep the records, declare the live values.\n" +
-			"To delete them, name each setting with -target, or leave out -auto-approve.",
+		Next:    next,
 	}
 }
 

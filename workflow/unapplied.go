@@ -138,11 +138,27 @@ func (ws *workspace) checkoutIfNotAt(ctx context.Context, applied string) (*git.
 	return checkout, nil
 }
 
-// checkCheckout warns if the checkout may lack the last applied commit, because the plan can then undo merges.
-// If no person attends the run, it returns an error instead. Two cases get only the warning even then:
+// ifBehind says what checkCheckout does if the checkout may lack the last applied commit.
+type ifBehind int
+
+const (
+	failIfBehind ifBehind = iota
+	warnIfBehind
+)
+
+// failOnlyIfAutoApproved lets a warning suffice if a person reads it before confirming the plan.
+func (r *applyRun) failOnlyIfAutoApproved() ifBehind {
+	if r.request.AutoApprove {
+		return failIfBehind
+	}
+	return warnIfBehind
+}
+
+// checkCheckout warns or fails if the checkout may lack the last applied commit, because the plan can then undo
+// merges. Two cases get only a warning even with failIfBehind:
 //   - a shallow clone, because its history is incomplete
 //   - a plan that targets only brokers, because it changes no team's settings, and can be urgent
-func (r *applyRun) checkCheckout(ctx context.Context, isAttended bool) error {
+func (r *applyRun) checkCheckout(ctx context.Context, reaction ifBehind) error {
 	appliesMerges := r.request.Changed
 	if r.rehearsal != nil || appliesMerges || r.ws.Journal == nil {
 		return nil
@@ -177,11 +193,13 @@ func (r *applyRun) checkCheckout(ctx context.Context, isAttended bool) error {
 		d.Summary = "Cannot check whether this checkout has commit " + commit + ", which was applied last"
 		d.Detail = "The plan can undo merged changes, such as a revocation. The cause: " + err.Error()
 	}
-	if isAttended || isShallow || onlyBrokers {
+	if reaction == warnIfBehind || isShallow || onlyBrokers {
 		r.ws.show(d)
 		return nil
 	}
-	return diag.Fail(d.Summary,
-		"Nothing was applied. %s\nTo apply these files anyway, run the command again without -auto-approve.",
-		d.Detail)
+	again := "run the command again"
+	if r.request.AutoApprove {
+		again += " without -auto-approve"
+	}
+	return diag.Fail(d.Summary, "Nothing was applied. %s\nTo apply these files anyway, %s.", d.Detail, again)
 }

@@ -143,6 +143,8 @@ func TestAMergeDuringTheConfirmationStopsAPlainApply(t *testing.T) {
 	}})
 	if err == nil || !strings.Contains(err.Error(), "lacks commit") {
 		t.Errorf("got %v, want an error that names the last applied commit", err)
+	} else if !strings.HasSuffix(err.Error(), "run the command again.") {
+		t.Errorf("got %v, want advice that does not mention -auto-approve", err)
 	}
 	b.checkText(b.box.Snapshot().ACLs(), "[]")
 }

@@ -144,6 +144,15 @@ func TestAnOldConsentUndoesAFixByHandOnlyOnPurpose(t *testing.T) {
 	b.checkText(code, "0")
 }
 
+func TestARefusedLossSaysWhyTheMergesCannotBeChecked(t *testing.T) {
+	keeps := func(value string) string { return topicWith("a", retentionOf(value), "allow_data_loss = true") }
+	b := newBranch(t, keeps("3d"))
+	b.commit(keeps("2d"))
+	b.makeShallow()
+	b.apply(exitError, "cannot check whether a merged commit asks for that")
+	b.apply(exitError, "The cause: the checkout is too shallow")
+}
+
 func TestATargetCanNameOneBrokerDefault(t *testing.T) {
 	b := newBranch(t, "broker_defaults {\n allow_data_loss = true\n"+
 		`config = { "log.retention.ms" = "1d", "log.retention.bytes" = "1GB", "min.insync.replicas" = 1, "message.max.bytes" = "2MB" }`+"\n}")
