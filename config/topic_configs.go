@@ -3,6 +3,7 @@ package config
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -110,6 +111,9 @@ func (b *block) keyPlaces(e hclsyntax.Expression) map[string]hcl.Range {
 	return out
 }
 
+// retentionLimits are the configs for which -1 means unlimited retention.
+var retentionLimits = []string{"retention.ms", "retention.bytes", "local.retention.ms", "local.retention.bytes"}
+
 // configText returns the value of a config in the form that Kafka expects, and reports its errors and
 // warnings.
 func (b *block) configText(key string, v cty.Value, at hcl.Range) (text string, invalid bool) {
@@ -123,11 +127,12 @@ func (b *block) configText(key string, v cty.Value, at hcl.Range) (text string, 
 	if err == nil {
 		text, err = topicconfig.InKafkaUnits(key, given)
 	}
-	if info.Type == state.TypeLong {
-		// Words from other tools, such as "forever", get advice in place of a parse error.
-		if hint := habits.Hint(habits.Value, given); hint != "" {
-			err = errors.New(hint)
-		}
+	// Words from other tools, such as "forever", get advice in place of a parse error.
+	if hint := habits.Hint(habits.Value, given); hint != "" && info.Type == state.TypeLong {
+		err = errors.New(hint)
+	}
+	if hint := habits.Hint(habits.Retention, given); hint != "" && slices.Contains(retentionLimits, key) {
+		err = errors.New(hint)
 	}
 	if err != nil {
 		b.fail("invalid_config_value", "Invalid value for config "+phrase.Quote(key), phrase.Sentence(err), at)

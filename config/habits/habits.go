@@ -13,6 +13,8 @@ const (
 	Name Kind = iota
 	// Value is a duration or a size in a config.
 	Value
+	// Retention is the value of a config that limits retention, and for which -1 means no limit.
+	Retention
 	// Flag is the name of a flag without its dashes. The command can come first: "apply json" is `apply -json`.
 	Flag
 	// Command is the name of a command.
@@ -47,7 +49,7 @@ var habits = []struct {
 	{Name, `acls?|kafka_acl`, `Declare access as: principal "User:NAME" { reads = ["TOPIC"] }`},
 	{Name, `balance_by`, UseBalanceBlock},
 
-	{Value, `(?i)forever|infinite|infinity|unlimited|never|none`, `For unlimited retention, use -1.`},
+	{Retention, `(?i)forever|infinite|infinity|unlimited|never|none`, `For unlimited retention, use -1.`},
 	{Value, `[0-9]+ ?(w|weeks?|mo|months?|y|years?|days?)`,
 		`The largest unit is days (d). Write "7d" for a week, "30d" for a month and "365d" for a year.`},
 
