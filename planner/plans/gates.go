@@ -40,18 +40,34 @@ func (p *Plan) Gates() (gates []string) {
 	return gates
 }
 
-// waitsForSync reports whether any move must pass GateInSync. A move that adds live replicas need not, because it
-// makes its partition safer. NeedsSync in package health is the same rule for a running apply.
+// waitsForSync reports whether any move must pass GateInSync. A move that leaves its partition with more live replicas
+// need not, because it makes the partition safer. This predicts NeedsSync in package health, which also knows the
+// brokers that are down during the run.
 func (p *Plan) waitsForSync() bool {
 	for _, c := range p.Changes {
 		for _, a := range c.Assignments {
-			replacesDeadReplica := slices.Contains(a.Reasons, ReasonDead) && a.Copies() > 0
-			addsLiveReplicas := replacesDeadReplica || len(a.After) > len(a.Before)
+			liveBefore := len(a.Before) - p.deadReplicasRemoved(a)
+			gainsLiveReplicas := len(a.After) > liveBefore
 			onlyReorders := Move{Before: a.Before, After: a.After}.OnlyReordersFollowers()
-			if !addsLiveReplicas && !onlyReorders {
+			if !gainsLiveReplicas && !onlyReorders {
 				return true
 			}
 		}
 	}
 	return false
+}
+
+// deadReplicasRemoved counts the replicas that a move takes off dead brokers or dead log dirs.
+func (p *Plan) deadReplicasRemoved(a Assignment) int {
+	if !slices.Contains(a.Reasons, ReasonDead) {
+		return 0
+	}
+	count := 0
+	for _, b := range p.Brokers {
+		if b.Dead && slices.Contains(a.Before, b.ID) && !slices.Contains(a.After, b.ID) {
+			count++
+		}
+	}
+	// Replicas in dead log dirs cannot be counted from the plan, but ReasonDead means that there is at least one.
+	return max(count, 1)
 }
