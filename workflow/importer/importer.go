@@ -128,12 +128,7 @@ func Import(dir string, inputs config.Options, s *state.Snapshot, o Options) (Re
 		im.shareBlocksOf(others)
 	}
 	im.defaultsBefore = im.desired().Defaults
-	for range maxChanges {
-		needsAnotherRound := im.runSteps(others)
-		if !needsAnotherRound {
-			break
-		}
-	}
+	im.runRounds(maxChanges, others)
 	im.format()
 	return im.result(others)
 }
@@ -157,6 +152,18 @@ type importer struct {
 	withoutRules []string
 	// notices report edits that were made. Unlike warnings, they are kept from one round to the next.
 	notices []diag.Diagnostic
+}
+
+// runRounds changes the draft until nothing is left to do. It warns if that takes more rounds than the limit allows.
+func (im *importer) runRounds(limit int, others []*config.Desired) {
+	for range limit {
+		needsAnotherRound := im.runSteps(others)
+		if !needsAnotherRound {
+			return
+		}
+	}
+	im.notice("The import may be incomplete",
+		fmt.Sprintf("It stopped after %d rounds of edits. To see what still differs, run `ballast plan`.", limit))
 }
 
 // runSteps is one round of the import. It runs the steps in order until one changes the draft, so a step runs

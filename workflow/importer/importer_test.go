@@ -379,3 +379,18 @@ func TestVeryLargeLimitsAreImportedExactly(t *testing.T) {
 		checkImported(t, s, imported(t, "", s, Options{}))
 	}
 }
+
+func TestAnImportWarnsIfItRunsOutOfRounds(t *testing.T) {
+	dir := t.TempDir()
+	if err := os.WriteFile(filepath.Join(dir, "main.hcl"), []byte(`cluster "lab" {}`), 0o644); err != nil {
+		t.Fatal(err)
+	}
+	for limit, wantWarnings := range map[int]int{1: 1, maxChanges: 0} {
+		s := cluster(liveTopic("a", nil, []state.BrokerID{1, 3, 5}))
+		im := &importer{draft: newDraft(dir, config.Options{}), snapshot: s}
+		im.runRounds(limit, nil)
+		if len(im.notices) != wantWarnings {
+			t.Errorf("with a limit of %d rounds: got %+v, want %d warnings", limit, im.notices, wantWarnings)
+		}
+	}
+}
