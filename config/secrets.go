@@ -160,7 +160,8 @@ func (l *loader) checkSecretAccess(e hclsyntax.Expression, references []hcl.Trav
 		case l.hidden[name]:
 			refuse("sensitive_value", "A team cannot use "+name,
 				"It is part of the cluster's credentials. Use another variable or local.", t.SourceRange())
-		case isVariable && !in.seesOutsideValues: // Outside values come from flags or the environment, not the commit.
+		case isVariable && !in.seesOutsideValues:
+			// This expression must get its value from the commit, and not from a flag or the environment.
 			if !l.checkInCommit(v, t.SourceRange()) {
 				ok = false
 			}
@@ -204,12 +205,15 @@ func (l *loader) namesOnlyItsInput(d *hcl.Diagnostic) bool {
 	if len(call.Args) == 0 {
 		return true
 	}
-	public, isText := l.plainText(call.Args[0])
-	actual, _ := call.Args[0].Value(d.EvalContext)
-	// The error quotes the argument, so the argument must come neither from a secret nor from a file's content.
-	isSameWithoutSecrets := isText && public == budget.TextOf(actual)
-	readsFile := len(callsOf(call.Args[0], "file")) > 0
-	return isSameWithoutSecrets && !readsFile
+	// The error quotes the argument, as in env(ARGUMENT). So the argument must not reveal anything.
+	argument := call.Args[0]
+	if readsFile := len(callsOf(argument, "file")) > 0; readsFile {
+		return false
+	}
+	// Evaluate the argument without secrets and with them. If the results are equal, it contains no secret.
+	textWithoutSecrets, isKnown := l.plainText(argument)
+	valueWithSecrets, _ := argument.Value(d.EvalContext)
+	return isKnown && textWithoutSecrets == budget.TextOf(valueWithSecrets)
 }
 
 // credentialExpressions returns the expressions of the credentialAttributes of all clusters.

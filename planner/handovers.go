@@ -68,7 +68,9 @@ func successorsOf(c *clusterModel, m *move) []state.BrokerID {
 	placesLeader := func(t *config.Topic) bool {
 		return t != nil && (t.Leaders.Places() > 0 || t.Replicas.Pin[p.ID] != nil)
 	}
-	hasLeaderRule := placesLeader(m.topic.want) || placesLeader(c.declared.Topic(m.topic.name))
+	rulesInPlan := m.topic.want                  // These also cover undeclared topics, but lack what -target leaves out.
+	wholeBlock := c.declared.Topic(m.topic.name) // A leader rule must hold even if -target leaves it out.
+	hasLeaderRule := placesLeader(rulesInPlan) || placesLeader(wholeBlock)
 	if hasLeaderRule || !c.declared.DeclaredBroker(p.Leader).Drain {
 		return nil
 	}

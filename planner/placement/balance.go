@@ -61,7 +61,7 @@ func (m *model) unavailableBrokers() (unavailable []int16) {
 }
 
 func (m *model) changesAnyList() bool {
-	return slices.ContainsFunc(m.partitions, func(p partition) bool { return !p.keepsList() })
+	return slices.ContainsFunc(m.partitions, func(p partition) bool { return !p.keepsBrokersAndLeader() })
 }
 
 // copiesAtMost reports whether the placement so far copies at most the given number of bytes.
@@ -122,7 +122,7 @@ func (m *model) afterPlan() *model {
 func (p *partition) afterPlan() Partition {
 	out := *p.Partition
 	out.HasStandIn = false
-	if p.keepsList() {
+	if p.keepsBrokersAndLeader() {
 		return out
 	}
 	out.Replicas = p.appendOrdered(make([]int16, 0, len(p.brokers)))
@@ -138,7 +138,7 @@ func (m *model) adopt(next *model) {
 	for i := range m.partitions {
 		p := &m.partitions[i]
 		later := &next.partitions[i]
-		if later.keepsList() {
+		if later.keepsBrokersAndLeader() {
 			continue
 		}
 		m.assignAll(p, later.brokers)

@@ -142,7 +142,7 @@ func (b *balancer) collectItems() {
 			it.electionCost = fixedElectionCost * averageReplica
 		}
 		b.items = append(b.items, it)
-		b.isChanged = append(b.isChanged, !p.keepsList())
+		b.isChanged = append(b.isChanged, !p.keepsBrokersAndLeader())
 	}
 }
 
@@ -391,7 +391,7 @@ func (b *balancer) restore(c checkpoint) {
 		it := &b.items[i]
 		b.assignAll(it.partition, c.brokers(it.partition))
 		it.leader = c.leaders[i]
-		b.isChanged[i] = !it.keepsList()
+		b.isChanged[i] = !it.keepsBrokersAndLeader()
 	}
 	copy(b.constraints, c.constraints)
 	clear(b.counts)

@@ -311,7 +311,7 @@ func (b *balancer) takeStep(s step) {
 	counts.leaders[s.leader]--
 	counts.leaders[s.newLeader]++
 	s.leader = s.newLeader
-	b.isChanged[s.index] = !s.keepsList()
+	b.isChanged[s.index] = !s.keepsBrokersAndLeader()
 }
 
 // isAllowed reports whether the partition's rules, the budget and the disks allow a step. If only the target's

@@ -34,7 +34,7 @@ func (m *model) orderChangedLists() []int16 {
 	for i := range m.partitions {
 		p := &m.partitions[i]
 		list := p.appendOrdered(p.slotsIn(lists)[:0]) // This fills the partition's part of lists.
-		if p.pinned || p.keepsList() || p.leader == none {
+		if p.pinned || p.keepsBrokersAndLeader() || p.leader == none {
 			continue
 		}
 		m.sortBySuccessorRank(p, list)
@@ -226,7 +226,7 @@ func (m *model) copiesAnything() bool {
 func (p *partition) reorderingElects() bool {
 	hasLeaderRules := !p.topic.Passive && (p.topic.EvenLeaders || p.topic.ranks != nil)
 	preferredLeadsNow := p.leader == p.Leader
-	return p.keepsList() && !preferredLeadsNow && !hasLeaderRules
+	return p.keepsBrokersAndLeader() && !preferredLeadsNow && !hasLeaderRules
 }
 
 // lowersPeak reports whether the peak load after at least one kind of failure has fallen by the

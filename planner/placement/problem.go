@@ -77,7 +77,8 @@ type Disk struct {
 // ReplicaDir says in which log dir a broker has a replica.
 type ReplicaDir struct {
 	Broker int16
-	// Dir is an index in Disk.LogDirs. It is -1 if copies cannot use the space that moving the replica away frees.
+	// Dir is an index in Disk.LogDirs, or -1 if the log dir is unknown, takes no new replicas, or cannot be chosen
+	// for a copy. With -1, moving the replica away makes no room for other replicas.
 	Dir int16
 }
 
@@ -118,8 +119,8 @@ type Topic struct {
 	EvenReplicas bool
 	// EvenLeaders is like EvenReplicas for preferred leaders.
 	EvenLeaders bool
-	// BalancesLeaders means that a Balance evens out the topic's leaders, in this plan or in another one. A Promoted
-	// broker then gets its share of leaders from that Balance.
+	// BalancesLeaders means that the configuration's balance block chooses the topic's leaders. It is set even if
+	// this plan does not balance. A Promoted broker then gets these leaders from balancing, not from its promotion.
 	BalancesLeaders bool
 	// LeaderRank has each broker's rank in the topic's leader preference. Rank 0 is the most
 	// preferred. It is nil if the topic has no preference.
@@ -167,8 +168,10 @@ type Partition struct {
 	OutOfISR []int16
 	// Offline lists the replicas on a failed disk. They can never lead.
 	Offline []int16
-	// Lost lists the brokers whose replica of the partition is lost. They neither keep that replica
-	// nor get a new one.
+	// Lost lists the brokers whose replica of the partition is lost. They neither keep that replica nor get a new
+	// one. For example, broker 3 of [1 2 3] has a failed disk, so Lost is [3]. There are two cases:
+	//   - The replica needs a replacement. Replicas is still [1 2 3].
+	//   - RF is lowered to 2, so the replica is dropped without a replacement. Replicas is already [1 2].
 	Lost []int16
 	// Stays lists the replicas that can stay although their broker is not eligible.
 	Stays []int16
@@ -187,10 +190,12 @@ type Partition struct {
 	Repair *schedule.Need
 }
 
-// IsDropped reports whether a lost replica on a broker needs no replacement, because the replication factor is lowered.
-// The caller marks such a replica by listing it in Lost, but not in Replicas. The broker then does not count for the
-// spread over racks.
-func (p *Partition) IsDropped(broker int16) bool { return has(p.Lost, broker) && !p.wasOn(broker) }
+// IsDropped reports whether a broker's replica is lost and needs no replacement (see Partition.Lost). The broker then
+// does not count for the spread over racks.
+func (p *Partition) IsDropped(broker int16) bool {
+	needsReplacement := has(p.Replicas, broker)
+	return has(p.Lost, broker) && !needsReplacement
+}
 
 // Balance asks for an even load over the whole cluster.
 type Balance struct {

@@ -60,7 +60,7 @@ func (p *partition) appendOrdered(out []int16) []int16 {
 	if p.pinned {
 		return append(out, p.Pin...)
 	}
-	if p.keepsList() {
+	if p.keepsBrokersAndLeader() {
 		return append(out, p.Replicas...)
 	}
 	leader, oldBrokers, newBrokers := []int16{p.leader}, p.Replicas, p.brokers
@@ -88,8 +88,8 @@ func (p *partition) slotsIn(bySlot []int16) []int16 {
 // keepsBrokers reports whether a partition stays on the same brokers.
 func (p *partition) keepsBrokers() bool { return len(p.Replicas) == len(p.brokers) && p.copies() == 0 }
 
-// keepsList reports whether a partition keeps its brokers and its preferred leader.
-func (p *partition) keepsList() bool {
+// keepsBrokersAndLeader reports whether a partition keeps its brokers and its preferred leader.
+func (p *partition) keepsBrokersAndLeader() bool {
 	return p.keepsBrokers() && (p.leader == none || p.leader == p.Replicas[0])
 }
 
@@ -101,9 +101,9 @@ func (s *TopicSolution) add(p *partition, list []int16) {
 		s.Promoted = append(s.Promoted, p.id)
 		return
 	}
-	// keepsList ignores the order of the followers, which can still change for a more even load after a failure.
-	onlyReordered := !p.pinned && p.keepsList() && !slices.Equal(list, p.Replicas)
-	changedForBalance := p.balanced && !p.keepsList()
+	// The order of the followers alone can change, for a more even load after a failure.
+	onlyReordered := !p.pinned && p.keepsBrokersAndLeader() && !slices.Equal(list, p.Replicas)
+	changedForBalance := p.balanced && !p.keepsBrokersAndLeader()
 	if !onlyReordered && !changedForBalance {
 		return
 	}

@@ -16,9 +16,11 @@ import (
 // This file shows the settings that a pull request or its merge changes. A key (plans.Key) identifies one such
 // setting, such as the retention.ms of a topic.
 
-// MergeNotes writes what `apply -changed` does not apply. An open change is one that is merged, but not yet applied.
-// Those of earlier merges come last, the newest first. Their list is shortened, so that one team cannot flood the CI
-// logs of all others.
+// MergeNotes writes a line for each change that `apply -changed` does not apply, such as a conflict. It writes:
+//  1. all notes about this merge
+//  2. the changes that earlier merges left open (merged, but not yet applied), the newest first
+//
+// The second list is shortened, so that one team cannot flood the CI logs of all others.
 func MergeNotes(w io.Writer, notes merge.Notes, o layout.Options) error {
 	return layout.Write(w, o, func(t *layout.Writer) {
 		earlier := lists.Filter(notes, isOfEarlierMerge)
