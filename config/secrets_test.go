@@ -81,6 +81,12 @@ func checkHidden(t *testing.T, text string) {
 	}
 }
 
+func TestAValueWithTheNameOfABlockIsNotPrinted(t *testing.T) {
+	for _, name := range []string{"team", "topic", "policy"} {
+		checkHidden(t, "locals {\n  "+name+" = \"hunter2\n}\n")
+	}
+}
+
 func TestVariableFilesAreNotPrinted(t *testing.T) {
 	dir := write(t, "main.hcl", "variable \"v\" {\n type = number\n}\n")
 	for _, text := range []string{"v = \"hunter2\"\n", "v = \"hunter2${nope}\"\n", "v: \"hunter2\"\n", "v = hunter2\n", "w = \"hunter2\"\n", "v \"hunter2\" {}\n", "partitions = \"hunter2\n"} {

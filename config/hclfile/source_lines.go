@@ -31,7 +31,8 @@ func (f *File) isPrintable(line int) bool {
 	return b != nil && isPublicBlock(b.Type)
 }
 
-var firstWord = regexp.MustCompile(`^\s*([A-Za-z][\w-]*)`)
+// firstWord captures the word that begins a line, and the "=" or ":" after it if the line sets a value.
+var firstWord = regexp.MustCompile(`^\s*([A-Za-z][\w-]*)\s*([=:]?)`)
 
 // looksPrintable is the fallback of isPrintable for a file with syntax errors, whose blocks are
 // unknown. It scans upwards from the line until it finds the header of a public block. It returns
@@ -43,7 +44,8 @@ func (f *File) looksPrintable(line int) bool {
 			continue
 		}
 		word := string(m[1])
-		if isPublicBlock(word) {
+		setsValue := len(m[2]) > 0 // A local value can have the name of a block, as in team = "...".
+		if isPublicBlock(word) && !setsValue {
 			return true
 		}
 		if !isNameInPublicBlock(word) {
