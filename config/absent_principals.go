@@ -64,7 +64,7 @@ func (l *loader) readAbsentPrincipals() (absent []AbsentPrincipal) {
 }
 
 // ignoreAbsentPrincipals removes from d the grants and quotas that other blocks declare for an
-// absent principal. It reports each such block only as a warning, because an error would let any
+// absent principal. The blocks that declare them get only a warning, because an error would let any
 // team prevent the removal of a principal.
 func (l *loader) ignoreAbsentPrincipals(d *Desired) {
 	warn := func(absent *AbsentPrincipal, what string, at diag.Source) {

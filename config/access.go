@@ -93,7 +93,9 @@ func (d *Desired) Access(live []state.ACL) []*Access {
 	}
 	for i := range d.Principals {
 		for _, acl := range d.Principals[i].ACLs {
-			if a := findOrAdd(acl); a != nil { // It is nil only if the globs of two teams overlap.
+			// A declared ACL normally has an Access. But if the globs of two teams overlap, GranteeOf can choose
+			// the other team, which may have no block for the principal.
+			if a := findOrAdd(acl); a != nil {
 				a.Declared = append(a.Declared, acl)
 			}
 		}
@@ -136,8 +138,8 @@ func (a *Access) Surplus() []state.ACL {
 	return WithoutImplied(state.ACLsWithout(a.Live, a.Declared), a.Declared)
 }
 
-// WithoutImplied returns the first list without the ACLs that an ACL of the second list implies. It
-// returns nil if none is left.
+// WithoutImplied returns the ACLs in list that no ACL in others implies, or nil if there are none. For example, a
+// Read in others removes the matching Describe from the result.
 func WithoutImplied(list, others []state.ACL) (left []state.ACL) {
 	// Only ACLs that differ in nothing but the operation can imply each other, so group the others that way.
 	withoutOperation := func(acl state.ACL) state.ACL {

@@ -37,8 +37,7 @@ func CanDeclare(acl state.ACL) bool {
 }
 
 // SpellResource returns a resource as it is written in an allow or deny block, such as
-// "topic:orders.*". It also returns the pattern_type that the block needs for the text to mean this
-// resource.
+// "topic:orders.*". It also returns the pattern_type to write with it, which is "" if the text is enough.
 func SpellResource(r state.Resource) (string, PatternType) {
 	if r == state.WholeCluster {
 		return string(state.OnCluster), byLastCharacter
@@ -142,8 +141,8 @@ func checkUnusualNames(b *block, team *Team, principal string, hosts []string) {
 	isUnusual := func(text string) bool { return text == "" || strings.ContainsFunc(text, unicode.IsControl) }
 	const summary = "A name in this block is empty or has control characters"
 	const detail = `Such an ACL is unlikely to match a client. Correct the principal or the hosts. For any host, use "*".`
-	_, name, _ := strings.Cut(principal, ":")
-	hasUnusualName := name == "" || isUnusual(principal) || slices.ContainsFunc(hosts, isUnusual)
+	_, nameAfterType, _ := strings.Cut(principal, ":") // For "User:app", this is "app".
+	hasUnusualName := nameAfterType == "" || isUnusual(principal) || slices.ContainsFunc(hosts, isUnusual)
 	if !hasUnusualName {
 		return
 	}

@@ -100,7 +100,8 @@ func (l *loader) readClasses() []BrokerClass {
 		}
 		read(b, "brokers", &c.Brokers, asBrokers)
 		read(b, "racks", &c.Racks, asNames)
-		if setsExactlyOne := b.isSet("brokers") != b.isSet("racks"); !setsExactlyOne {
+		setsBothOrNeither := b.isSet("brokers") == b.isSet("racks")
+		if setsBothOrNeither {
 			b.fail("invalid_broker_class", "Invalid broker_class "+phrase.Quote(c.Name),
 				"Set either brokers or racks.", syntax.DefRange)
 		}

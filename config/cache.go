@@ -42,7 +42,8 @@ func (l *loader) cachedFolder(d *Desired, team *Team, hidden map[string]bool) *t
 		return l.evaluateFolder(d, team, hidden)
 	}
 	topFolderHash := l.inputHash.Sum(nil)
-	// HasGeneralError is an input too: after such an error, evaluating a team's folder reports no unknown values.
+	// HasGeneralError is an input because it changes the team's diagnostics. If it is set, evaluate leaves out the
+	// error "The expression has no value".
 	inputs := fmt.Sprintf("%s %x %q %q %t", treeID, topFolderHash, l.clusterName(), l.ownPrincipal, l.HasGeneralError)
 	if cache.folders == nil {
 		cache.folders = map[string]*teamFolder{}

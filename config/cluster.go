@@ -171,9 +171,9 @@ func checkSASLAttributes(b *block, mechanism string) {
 		uses = []string{"token_file"} // The file replaces the attribute token.
 	}
 	areOptional := mechanism == SASLKerberos || mechanism == SASLMSKIAM
-	ofAllMechanisms := []string{"username", "password", "token", "token_file", "region"}
-	ofAllMechanisms = append(ofAllMechanisms, saslAttributes[SASLKerberos]...)
-	for _, name := range ofAllMechanisms {
+	allAttributes := []string{"username", "password", "token", "token_file", "region"}
+	allAttributes = append(allAttributes, saslAttributes[SASLKerberos]...)
+	for _, name := range allAttributes {
 		isUsed := slices.Contains(uses, name)
 		isRequired := isUsed && !areOptional
 		switch {

@@ -141,7 +141,8 @@ func (l *loader) existsInCluster(syntax *hcl.Block, ctx *hcl.EvalContext) bool {
 			return false
 		}
 	}
-	// With a list per element of for_each, an "on" block that this element does not use can apply to another.
+	// Do not warn if the elements of for_each can be in different clusters. This element may be only in prod, while
+	// another element needs the block on "dev" { … }.
 	if names != nil && !hasClustersPerElement(syntax) {
 		b.warnOfUnusedOverrides(names)
 	}

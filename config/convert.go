@@ -76,8 +76,11 @@ func asDecimal(low, high float64) func(cty.Value) (float64, error) {
 func asOneOf[T ~string](words ...T) func(cty.Value) (T, error) {
 	return func(v cty.Value) (T, error) {
 		s, err := asText(v)
-		if err != nil || slices.Contains(words, T(s)) {
+		if err != nil {
 			return T(s), err
+		}
+		if slices.Contains(words, T(s)) {
+			return T(s), nil
 		}
 		var names, quoted []string
 		for _, w := range words {

@@ -190,7 +190,8 @@ func (d *Desired) UndeclaredRules(topic string) (*Topic, []diag.Diagnostic) {
 	if !hasRules || wildcard.MatchAny(d.Unmanaged.Exclude, topic) {
 		return nil, nil
 	}
-	// The named defaults override these rules. With SpreadKeep, no replica moves only because of its rack.
+	// Start with base rules, which the named defaults then override. With SpreadKeep, no replica moves only because
+	// of its rack.
 	below := Topic{Replicas: Replicas{RackSpread: SpreadKeep}}
 	if placesAll {
 		below = Topic{Replicas: d.Defaults.Replicas, Leaders: d.Defaults.Leaders, Lines: d.Defaults.Lines}
@@ -205,7 +206,7 @@ func (d *Desired) UndeclaredRules(topic string) (*Topic, []diag.Diagnostic) {
 	if topic == d.Journal.Topic {
 		adaptToJournal(&t)
 		if !d.hasEnoughReplicasForJournal(&t) {
-			return nil, nil
+			return nil, nil // Having no rules is safer for the journal than having too few replicas.
 		}
 	}
 	if len(matches) == 0 { // Only the unnamed defaults block applies, and Load has already checked it.
@@ -230,9 +231,9 @@ func (d *Desired) UndeclaredRules(topic string) (*Topic, []diag.Diagnostic) {
 // journalMinISR is the min.insync.replicas of a new journal.
 const journalMinISR = 2
 
-// adaptToJournal changes the rules for undeclared topics so that they cannot weaken the journal's min ISR. If the rules
-// set a number of replicas, directly or with per_rack, their min ISR becomes journalMinISR. Otherwise they set no
-// min ISR.
+// adaptToJournal changes the rules for undeclared topics before they apply to the journal. It drops their min ISR, so
+// that min_insync_replicas = 1 cannot weaken the journal. If the rules have a replication factor, it sets the min ISR
+// to journalMinISR instead. A missing replication factor is filled in from per_rack: { r1 = 2, r2 = 1 } gives 3.
 func adaptToJournal(rules *Topic) {
 	if rules.ReplicationFactor == 0 {
 		for _, n := range rules.Replicas.PerRack {
@@ -251,14 +252,18 @@ func (d *Desired) hasEnoughReplicasForJournal(rules *Topic) bool {
 	if rules.ReplicationFactor != 0 {
 		return rules.ReplicationFactor > journalMinISR
 	}
-	// The rules set no number of replicas, so estimate the number that they were written for. For example,
-	// brokers = [1, 2] is meant for topics with two replicas, and leaves too few brokers for the journal.
+	// Without a replication factor, the rules can still allow too few brokers. For example, brokers = [1, 2] leaves
+	// room for only two replicas.
 	r := &rules.Replicas
 	if r.Brokers != nil {
 		return len(r.Brokers) > journalMinISR
 	}
-	limitsBrokers := r.Racks != nil || r.Class != ""
-	// Assume one replica in each listed rack, or the default replication factor if that is higher.
+	allowsAllBrokers := r.Racks == nil && r.Class == ""
+	if allowsAllBrokers {
+		return true
+	}
+	// The rules name racks or a class. Estimate how many replicas they are meant for: one in each listed rack, or
+	// the default replication factor if that is higher.
 	intendedReplicas := max(len(r.Racks), d.Defaults.ReplicationFactor)
-	return !limitsBrokers || intendedReplicas > journalMinISR
+	return intendedReplicas > journalMinISR
 }

@@ -388,7 +388,7 @@ type Unmanaged struct {
 	Source   diag.Source `json:"-"`
 }
 
-// Keeps reports whether all undeclared topics stay on a draining broker, and not only those that match Exclude.
+// Keeps reports whether all undeclared topics stay on a draining broker. Topics that match Exclude stay either way.
 func (u Unmanaged) Keeps() bool { return u.Replicas == "" || u.Replicas == UnmanagedKeep }
 
 // UnmanagedReplicas says what happens to the replicas of topics that nobody declared. The zero value acts like
@@ -439,7 +439,7 @@ type Apply struct {
 	MaxMovesPerBroker int `json:"max_moves_per_broker"`
 	// MaxBatchPartitions limits the partitions that move at a time.
 	MaxBatchPartitions int `json:"max_batch_partitions"`
-	// MaxBatchBytes is like MaxMovesPerBroker, but limits the total size of those replicas.
+	// MaxBatchBytes is like MaxMovesPerBroker, but limits the total size of the replicas instead of their number.
 	MaxBatchBytes int64 `json:"max_batch_bytes"`
 	// DiskHeadroom is the free space that a disk needs, as a multiple of the bytes that are copied to it.
 	DiskHeadroom float64 `json:"disk_headroom"`

@@ -67,7 +67,7 @@ func (l *loader) evaluate(e hclsyntax.Expression, in scope) (cty.Value, bool) {
 	}
 	known := v.IsWhollyKnown()
 	// HCL reported no error, so an unknown value has two possible causes. One is a variable or local whose own
-	// error is already reported. The other is a null that was passed to a function.
+	// error is already reported. The other is a null that was passed to a function, which is reported here.
 	mayFollowFromEarlierError := l.HasGeneralError
 	if !known && !in.allowsUnknown && !mayFollowFromEarlierError {
 		const detail = "It passes null to a function. Give that input a value."
@@ -93,7 +93,8 @@ func (l *loader) checkReferences(references []hcl.Traversal, topic string) bool 
 			continue
 		}
 		ok = false
-		// Searching for a similar name to suggest takes work, which counts against the budget.
+		// Searching for a similar name to suggest counts against the budget. Comparing two names looks at every
+		// pair of their letters.
 		candidates := len(l.variables) + len(l.locals)
 		letterPairs := len(name) * len(name)
 		costPerCandidate := budget.ExpressionCost + letterPairs/budget.LetterPairsPerUnit
@@ -124,14 +125,15 @@ func (l *loader) referenceError(t hcl.Traversal, name string) *diag.Diagnostic {
 	return nil
 }
 
-// unknownName returns the error for a name that is not declared, or nil.
-func unknownName[V any](names map[string]V, what, block, name string, at hcl.Range) *diag.Diagnostic {
+// unknownName returns the error for a name that is not in names, or else nil. The message uses noun for the thing,
+// such as "local", and blockType for the block that declares it, such as "locals".
+func unknownName[V any](names map[string]V, noun, blockType, name string, at hcl.Range) *diag.Diagnostic {
 	if _, ok := names[name]; ok {
 		return nil
 	}
 	suggestion := phrase.DidYouMean(name, slices.Collect(maps.Keys(names)))
-	detail := cmp.Or(suggestion, fmt.Sprintf("Declare it in a %s block.", block))
-	d := diag.ErrorAt("unknown_variable", fmt.Sprintf("Unknown %s %s", what, phrase.Quote(name)), detail, at)
+	detail := cmp.Or(suggestion, fmt.Sprintf("Declare it in a %s block.", blockType))
+	d := diag.ErrorAt("unknown_variable", fmt.Sprintf("Unknown %s %s", noun, phrase.Quote(name)), detail, at)
 	return &d
 }
 

@@ -69,7 +69,7 @@ var functionCosts = map[string]func(args []cty.Value) int{
 		rows := 1
 		rowCost := 0
 		for _, arg := range args {
-			rows = min(rows*countElements(arg), maxCombinations)
+			rows = min(rows*countElements(arg), maxCombinations) // checkProduct rejects a call with more rows.
 			rowCost += budget.CostOf(largestElement(arg))
 		}
 		return rows * rowCost

@@ -177,8 +177,8 @@ var sum = function.New(&function.Spec{
 	},
 })
 
-// withCheck returns a function that calls check on its arguments before it calls f. cty can run the check more
-// than once per call, because it is part of finding the result's type.
+// withCheck returns a function that calls check on its arguments before it calls f. The check runs whenever cty
+// asks for the type of the result, which can be more than once per call.
 func withCheck(f function.Function, check func([]cty.Value) error) function.Function {
 	return function.New(&function.Spec{
 		Params:   f.Params(),

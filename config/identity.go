@@ -42,8 +42,8 @@ func (all Identities) WithID(id string) (Identity, bool) {
 	return Identity{}, false
 }
 
-// Match takes own, which is one of the receiver's blocks, and finds the block for the same cluster in other.
-// The receiver and other are two versions of one configuration.
+// Match finds a cluster in another version of the configuration. The argument own is the cluster's block in the
+// receiver's version. The result is its block in the other version.
 //
 // Blocks match by id. If either block has no id, they match if their labels are equal, or if each version has
 // only one block.
@@ -55,12 +55,13 @@ func (all Identities) Match(own Identity, other Identities) (Identity, bool) {
 		return block, true
 	}
 	areOnlyBlocks := len(all) == 1 && len(other) == 1
-	for _, block := range other {
-		// The block does not have the id of own, so any block that WithID finds here is a different one.
-		_, matchesAnotherByID := all.WithID(block.ID)
-		isCounterpart := block.Label == own.Label || areOnlyBlocks
-		if !matchesAnotherByID && own.CouldBe(block) && isCounterpart {
-			return block, true
+	for _, candidate := range other {
+		if _, isTaken := all.WithID(candidate.ID); isTaken {
+			continue // The candidate already matches a different block by id.
+		}
+		isCounterpart := candidate.Label == own.Label || areOnlyBlocks
+		if isCounterpart && own.CouldBe(candidate) {
+			return candidate, true
 		}
 	}
 	return Identity{}, false
@@ -138,7 +139,8 @@ func (l *loader) checkIdentity(d *Desired) {
 	own := d.Identity()
 	// own.ID comes from the files alone, while ClusterID can also come from flags and the environment.
 	isChangedFromOutside := own.ID != d.Cluster.ClusterID
-	// If env() or a variable has no value in this run, both ids can be "". The expression is then unknown.
+	// The comparison misses an env() or a variable that has no value in this run, because both ids are then "".
+	// In that case, the value of the expression is unknown.
 	isOutsideOfFiles := isChangedFromOutside || !l.quietValue(stated.Expr).IsKnown()
 	// Another error can also make the id unknown, so report this error only if there is no other.
 	if isOutsideOfFiles && !diag.HasErrors(l.All) {

@@ -66,7 +66,7 @@ func (l *loader) expandForEach(syntax *hcl.Block, forEach *hclsyntax.Attribute) 
 		return []instance{in}
 	}
 	var all []instance
-	// Each instance evaluates the whole block again, except for_each. The budget pays for that much source text.
+	// Each instance evaluates the whole block again, except for_each. So its cost grows with the block's length.
 	repeatedBytes := budget.LengthOf(body) - budget.LengthOf(forEach)
 	// If the attribute "clusters" uses each.key or each.value, the loop checks it for every element.
 	// Otherwise dropOtherClusters has already checked it for the whole block.

@@ -51,9 +51,9 @@ type Options struct {
 	// FolderIDs maps the name of each team to git's tree id of its folder.
 	FolderIDs map[string]string
 
-	// The field Only limits which teams and topics are read. TopicIndex is optional. It makes
-	// repeated loads with Only.Topic faster.
-	Only       Part
+	// Only limits which teams and topics are read.
+	Only Part
+	// TopicIndex is optional. It makes repeated loads with Only.Topic faster.
 	TopicIndex *hclfile.TopicIndex
 
 	// Submodules has the folders that are git submodules, such as "teams/payments/". A commit does not include
@@ -305,7 +305,7 @@ func (l *loader) addFile(f *hclfile.File) {
 		return
 	}
 	l.budget.Meter(f.Body)
-	// A schema of hcl cannot have an optional label, so named defaults are taken out before the schema is applied.
+	// An hcl.BodySchema cannot make a label optional, so take out the named defaults before applying the schema.
 	body := *f.Body
 	body.Blocks = nil
 	for _, b := range f.Body.Blocks {

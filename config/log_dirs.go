@@ -44,8 +44,8 @@ func readLogDirs(broker *block) LogDirs {
 		read(b, "drain", &dir.Drain, asBool)
 		read(b, "dead", &dir.Dead, asBool)
 		if len(b.labels) != 1 {
-			// For a broker without log_dir blocks, innerBlocks returns one empty placeholder. For a real block,
-			// checkNames has reported the wrong number of labels.
+			// Either checkNames has reported the wrong number of labels, or b is the empty placeholder that
+			// innerBlocks returns for a broker without log_dir blocks.
 			continue
 		}
 		dir.Path = b.labels[0]

@@ -83,7 +83,7 @@ func (l *loader) readValues() (blocks []ValueBlock) {
 			if kind == state.Quotas {
 				e.Name = readQuotaEntity(b, in).String()
 			}
-			// A failed block can have an empty name, and would then only look like a duplicate.
+			// Do not report a failed block. Its name can be empty, and two empty names are no real duplicate.
 			if earlier, isRepeated := seen[e]; isRepeated && !*b.failed {
 				b.fail("duplicate_block", "Duplicate "+e.Words(), in.duplicateAdvice(earlier), in.nameAt)
 			}
@@ -259,7 +259,7 @@ func asValue(kind *state.ValueKind, key *state.ValueKey, given cty.Value) (strin
 		javaInfinity := strings.NewReplacer("+Inf", "Infinity", "-Inf", "-Infinity")
 		canonical = javaInfinity.Replace(strconv.FormatFloat(number, 'f', -1, 64))
 	}
-	// Topics can inherit the value, so it must also be valid for their config, which key.Topic names.
+	// The value must also be valid for the topic config that inherits it, such as retention.ms for log.retention.ms.
 	return canonical, topicconfig.CheckValue(key.Topic, canonical)
 }
 

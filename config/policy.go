@@ -20,7 +20,7 @@ type Policy struct {
 	Name string
 	// Topics has globs of the topic names that the policy applies to.
 	Topics []string
-	// Severity is that of the diagnostic for a false condition.
+	// Severity says whether a false condition is an error or a warning.
 	Severity diag.Severity
 	// OfPlan means that the policy uses neither of the variables "topic" and "change". It is then
 	// evaluated once per plan, and its diagnostic names no topic.

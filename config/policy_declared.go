@@ -93,11 +93,12 @@ func (p *Policy) declaredConfig(t *Topic) cty.Value {
 	values := map[string]cty.Value{}
 	for _, r := range p.reads {
 		names := namesIn(r.path) // For example: topic, config, retention.ms
-		readsConfig := names[0] == "topic" && (len(names) == 1 || names[1] == "config")
+		isWholeVariable := len(names) == 1
+		readsConfig := names[0] == "topic" && (isWholeVariable || names[1] == "config")
 		if !readsConfig {
 			continue
 		}
-		if len(names) < 3 { // The policy reads the whole map.
+		if len(names) < 3 { // A reference to topic or topic.config has no key, so it reads the whole map.
 			return unknown
 		}
 		key := names[2]

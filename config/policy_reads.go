@@ -53,7 +53,7 @@ func (r policyRead) valueIn(ctx *hcl.EvalContext) cty.Value {
 // lookup(MAP, KEY, …), MAP[KEY], contains(keys(MAP), KEY), contains(LIST, WORD), and a comparison of
 // change.action with a word.
 func (l *loader) readsOf(condition hclsyntax.Expression) []policyRead {
-	// Both maps are keyed by a reference's place in the source. paths keeps it as written, while reads is narrowed.
+	// First assume that each reference reads its whole value. Both maps are keyed by the reference's source range.
 	paths := map[hcl.Range]hcl.Traversal{}
 	reads := map[hcl.Range]policyRead{}
 	for _, path := range condition.Variables() {
@@ -62,7 +62,7 @@ func (l *loader) readsOf(condition hclsyntax.Expression) []policyRead {
 			reads[path.SourceRange()] = policyRead{path: path}
 		}
 	}
-	// Narrow each reference to the part that is used. For example, lookup(topic.config, "a", "") reads only key "a".
+	// Then narrow each read to the part that is used. For example, lookup(topic.config, "a", "") reads only key "a".
 	_ = hclsyntax.VisitAll(condition, func(node hclsyntax.Node) hcl.Diagnostics {
 		s, isSelection := l.selectionIn(node)
 		if !isSelection {

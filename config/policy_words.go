@@ -98,6 +98,7 @@ func loopOf(reference *hclsyntax.ScopeTraversalExpr, loops []*hclsyntax.ForExpr)
 }
 
 // editAttribute returns the attribute that an expression takes from the elements of plan.edits, or "".
+// For example, it returns "field" for plan.edits[*].field.
 func editAttribute(e hclsyntax.Expression, loops []*hclsyntax.ForExpr) string {
 	anyEdit := []string{"plan", "edits", anyElement}
 	path := pathOf(e, loops)
@@ -107,42 +108,46 @@ func editAttribute(e hclsyntax.Expression, loops []*hclsyntax.ForExpr) string {
 	return ""
 }
 
-// anyElement is the step of a path that stands for an element of a list.
+// anyElement stands for [*] or a list index in a path. It is "" because namesIn returns "" for an index such as [0].
 const anyElement = ""
 
 // pathOf returns the names along a reference, and follows loops and splats. For both plan.edits[*].field and
 // [for e in plan.edits : e.field], it returns "plan", "edits", anyElement and "field". If the origin is unknown,
 // the result is empty or starts with anyElement.
 func pathOf(expression hclsyntax.Expression, loops []*hclsyntax.ForExpr) []string {
-	// elementOf turns the path of a list into the path of its elements. Only plan.edits matters here, which has
-	// two steps. A longer path, such as that of plan.edits[*].field, already has anyElement and stays as it is.
-	elementOf := func(path []string) []string {
-		const stepsToEdits = 2
-		if len(path) > stepsToEdits {
-			return path
-		}
-		return append(path, anyElement)
-	}
 	switch e := hcl.UnwrapExpression(expression).(type) {
 	case *hclsyntax.ScopeTraversalExpr:
 		names := namesIn(e.Traversal)
 		if i := loopOf(e, loops); i >= 0 {
 			collection := pathOf(loops[i].CollExpr, loops[:i])
 			attributes := names[1:] // The first name is the loop's variable.
-			return append(elementOf(collection), attributes...)
+			return append(elementPath(collection), attributes...)
 		}
 		return names
 	case *hclsyntax.ForExpr:
 		return pathOf(e.ValExpr, append(slices.Clip(loops), e))
 	case *hclsyntax.SplatExpr:
 		if each, isPath := hcl.UnwrapExpression(e.Each).(*hclsyntax.RelativeTraversalExpr); isPath {
-			// namesIn needs a root, which a relative path lacks.
+			// namesIn needs a root, which the part after [*] lacks. Add an empty root, and drop its name again.
 			withEmptyRoot := append(hcl.Traversal{hcl.TraverseRoot{}}, each.Traversal...)
 			attributes := namesIn(withEmptyRoot)[1:]
-			return append(elementOf(pathOf(e.Source, loops)), attributes...)
+			return append(elementPath(pathOf(e.Source, loops)), attributes...)
 		}
 	}
 	return nil
+}
+
+// elementPath returns the path of a list's elements. It is only meant for plan.edits and the lists made from it:
+//
+//	list                  its elements
+//	plan.edits            plan.edits[*]
+//	plan.edits[*].field   plan.edits[*].field
+func elementPath(list []string) []string {
+	const editsPathLength = 2 // "plan" and "edits"
+	if alreadyNamesElements := len(list) > editsPathLength; alreadyNamesElements {
+		return list
+	}
+	return append(list, anyElement)
 }
 
 // checkFields reports unknown field names in a comparison with an edit's attribute "field". It ignores other

@@ -81,8 +81,8 @@ func (a Activity) acl(principal, name string) (state.ACL, bool) {
 	return acl, isName(name, syntax)
 }
 
-// isName reports whether a name matches the given pattern, is not too long, and stays the same when
-// HCL reads it.
+// isName reports whether a name matches the given pattern, is neither empty nor too long, has no space at either
+// end, and stays the same when HCL reads it.
 func isName(name string, syntax *regexp.Regexp) bool {
 	const longest = 1000
 	hasValidLength := name != "" && len(name) <= longest

@@ -131,7 +131,7 @@ func (b *block) openInner(syntax *hclsyntax.Block) *block {
 	return in
 }
 
-// child returns an inner block whose field at is still empty. It shares the fields lines and failed with b.
+// child returns an inner block that shares b.lines and b.failed. It has no range yet, so exists reports false.
 func (b *block) child(name string, body *hclsyntax.Body) *block {
 	in := *b
 	in.body = body
@@ -252,7 +252,7 @@ func (l *loader) withHint(d diag.Diagnostic, path string) diag.Diagnostic {
 		return d // The message of hcl already suggests the right name, such as "username" for "user".
 	case hint != "":
 		d.Detail = hint
-	case allowsConfig && state.ValueKindOf(path) != nil: // An example is broker_defaults.
+	case allowsConfig && state.ValueKindOf(path) != nil: // The block is, for instance, broker_defaults.
 		d.Detail = `Kafka's configs go into a map: config = { "KEY" = … }`
 	case allowsConfig && similarKey != "" && similarKey != state.MinISRConfig: // The min ISR has its own attribute.
 		d.Detail = fmt.Sprintf("Kafka's topic configs go into a map: config = { %q = … }", similarKey)

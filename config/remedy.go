@@ -25,15 +25,15 @@ func (d *Desired) FitRemedy(r diag.Remedy) diag.Remedy {
 		text := string(block.Range().SliceBytes(file.Bytes))
 		header := string(block.DefRange().SliceBytes(file.Bytes))
 		body := strings.TrimSpace(r.Declare[block.OpenBraceRange.End.Byte:block.CloseBraceRange.Start.Byte])
-		at := sourceOfBlock(d, block)
-		exists := at.File != ""
+		inFiles := sourceOfBlock(d, block)
+		exists := inFiles.File != ""
 		needsClusters := (block.Type == "broker" || block.Type == "defaults") && len(d.Identities) > 1
 		switch {
 		case exists && len(blocks) == 1: // r.In can name only one block. With several, a note lists those that exist.
-			r.In = header + " (" + at.Place() + ")"
+			r.In = header + " (" + inFiles.Place() + ")"
 			text = body
 		case exists:
-			existing = append(existing, header+" ("+at.Place()+")")
+			existing = append(existing, header+" ("+inFiles.Place()+")")
 		case needsClusters:
 			text = fmt.Sprintf("%s {\n  clusters = [%q]\n  %s\n}", header, d.Cluster.Name, body)
 		}

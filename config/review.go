@@ -160,8 +160,12 @@ func hide(lines []reviewLine) reviewLine {
 	return reviewLine{shown: hiddenText, hidden: all.String()}
 }
 
-// describeExpression returns the value of an expression. If the value is unknown, or could be a secret from env,
-// the result is the source text instead. A comment then follows for each variable, local and file in that text.
+// describeExpression returns at least one line. The first has the value of the expression. If the value is unknown,
+// or could be a secret from env, the first line has the source text instead. A comment then follows for each
+// variable, local and file in that text:
+//
+//	env(var.name)
+//	# var.name = "KAFKA_USER"
 func (l *loader) describeExpression(e hclsyntax.Expression) []reviewLine {
 	if v := l.quietValue(e); v.IsWhollyKnown() && len(callsOf(e, "env")) == 0 {
 		return []reviewLine{{shown: hclfile.ValueText(v)}}

@@ -77,7 +77,7 @@ func (l *loader) evaluateFolder(d *Desired, team *Team, hidden map[string]bool) 
 	found := own.Sorted()
 	if own.budget.Err != nil { // The exhausted budget may have caused the other errors, so they are dropped.
 		own.reportBudget(team.Source.Range())
-		found = slices.DeleteFunc(own.Sorted(), func(d diag.Diagnostic) bool { return d.Code != "too_expensive" })
+		found = slices.DeleteFunc(own.Sorted(), func(e diag.Diagnostic) bool { return e.Code != "too_expensive" })
 	}
 	files := lists.Map(names, func(name string) *hclfile.File { return l.files[name] })
 	own.noteWork(files, budget.OfTeam)
@@ -117,7 +117,7 @@ func firstErrors(diags []diag.Diagnostic) []diag.Diagnostic {
 func (l *loader) loaderFor(team *Team, hidden map[string]bool) *loader {
 	own := *l // Both loaders share the maps that are not replaced below, such as files.
 	own.team = team
-	// Keep HasGeneralError, so that the team gets no errors that only follow from an error in the top folder.
+	// An error in the top folder can leave values unknown. Keep HasGeneralError, so that the team is not blamed.
 	own.Set = diag.Set{HasGeneralError: l.HasGeneralError}
 	own.budget = &budget.Budget{Left: budget.OfTeam}
 	own.blocks = map[string][]*hcl.Block{}
@@ -192,8 +192,8 @@ func (l *loader) checkTeamFolder(folder string) {
 		"It changes how git checks out files. Remove it, or move its lines to the top of the repository.")
 }
 
-// checkOwner reports whether a team can declare a topic, and adds an error if not. The error has no topic
-// address, so that it stops only this team's plans. With that address, it would stop the plans of the topic's owner.
+// checkOwner reports whether a team can declare a topic, and adds an error if not. The error must stop this team's
+// plans, and not the plans of the topic's owner. So it does not get the address "topic.NAME".
 func (l *loader) checkOwner(d *Desired, team *Team, t *declaration) bool {
 	if t.nameUnknown || team.OwnsTopic(t.name) {
 		return true

@@ -62,8 +62,9 @@ func (l *loader) desiredForTopicChecks(d *Desired) *Desired {
 	return &withoutDrains
 }
 
-func (c *topicCheck) fail(code, attribute, summary, detail string, args ...any) {
-	c.found = append(c.found, diag.ErrorAt(code, summary, fmt.Sprintf(detail, args...), c.At(attribute).Range()))
+// fail adds an error at the line of an attribute.
+func (c *topicCheck) fail(code, attribute, summary, detailFormat string, args ...any) {
+	c.found = append(c.found, diag.ErrorAt(code, summary, fmt.Sprintf(detailFormat, args...), c.At(attribute).Range()))
 }
 
 // cite names an attribute with its line: "partitions (main.hcl:7)".

@@ -33,8 +33,8 @@ type configValue struct {
 // readConfig reads the attributes "config" and "min_insync_replicas" of a block. It returns false
 // if "config" is invalid as a whole, so that its keys are unknown.
 func readConfig(original *block) (configs map[string]configValue, keysKnown bool) {
-	// read records each attribute's line in b.lines, for Topic.Lines. There, configs belong under "config.KEY", and
-	// not under "config" or "min_insync_replicas". So read from a copy of the block, whose lines are thrown away.
+	// Topic.Lines lists configs as "config.KEY", but the function read would add "config" and "min_insync_replicas".
+	// So use a copy of the block, whose lines are thrown away.
 	b := *original
 	b.lines = map[string]diag.Source{}
 	read(&b, "config", &configs, b.asConfigs)

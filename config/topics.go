@@ -34,9 +34,9 @@ type declaration struct {
 func (l *loader) readDeclarations(d *Desired) []*declaration {
 	var all []*declaration
 	for _, in := range l.instances("topic") {
-		chooses := l.options.Only.Topic
-		mayBeChosen := chooses == nil || in.nameUnknown || chooses(in.name)
-		if !mayBeChosen {
+		isSelected := l.options.Only.Topic
+		mayBeSelected := isSelected == nil || in.nameUnknown || isSelected(in.name)
+		if !mayBeSelected {
 			continue
 		}
 		t := l.openTopic(in)

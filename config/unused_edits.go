@@ -64,11 +64,14 @@ func overriddenEverywhere(b *hclsyntax.Block, d *Desired) map[string]hclsyntax.E
 		return nil
 	}
 	delete(values, "config") // This path stands for computed config keys, which cannot be matched with overrides.
-	maps.DeleteFunc(values, func(path string, _ hclsyntax.Expression) bool {
-		usesValue := func(cluster string) bool { return overrides[cluster][path] == nil }
-		return slices.ContainsFunc(clusters, usesValue)
-	})
-	return values
+	overridden := map[string]hclsyntax.Expression{}
+	for path, value := range values {
+		lacksOverride := func(cluster string) bool { return overrides[cluster][path] == nil }
+		if isUsed := slices.ContainsFunc(clusters, lacksOverride); !isUsed {
+			overridden[path] = value
+		}
+	}
+	return overridden
 }
 
 // statedText is a value as it is written in a block. For `partitions = 2 * 6`, the path is "partitions" and the

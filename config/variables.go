@@ -22,6 +22,10 @@ import (
 
 // This file reads the variable blocks, and decides their values from defaults, -var, -var-file and the
 // environment.
+//
+// A git commit (Options.Commit) must declare the same in every CI job, whatever flags the job has. So when a commit
+// is loaded, only the cluster block can use a value from -var, -var-file or the environment. With -var env=test,
+// the cluster block sees "test". Other blocks can get only the default: checkInCommit reports their use of var.env.
 
 // variable is a variable block.
 type variable struct {
@@ -42,7 +46,7 @@ type variable struct {
 	// unset marks a variable without a value that is meant for other clusters (see isForOtherClusters). The missing
 	// value is an error only if an evaluated expression refers to the variable.
 	unset bool
-	// value is unknown if there is an error.
+	// value is what the cluster block sees. It is unknown if there is an error.
 	value cty.Value
 }
 
@@ -70,7 +74,7 @@ func (l *loader) readVariables() {
 		l.variables[v.name] = v
 	}
 	inputs := l.inputs()
-	values := map[string]cty.Value{} // Blocks other than cluster see these values. The cluster block sees v.value.
+	forOtherBlocks := map[string]cty.Value{} // This becomes "var" in all blocks except the cluster block.
 	for _, name := range slices.Sorted(maps.Keys(l.variables)) {
 		v := l.variables[name]
 		v.input = inputs[name]
@@ -82,17 +86,16 @@ func (l *loader) readVariables() {
 		case !hasValue && l.isForOtherClusters(v):
 			v.unset = true
 		case l.isOutsideOfCommit(v):
-			// Blocks other than cluster see only the default, so that they mean the same in every CI job.
 			if v.defaultExpr != nil {
-				values[name] = l.evaluateDefault(v)
+				forOtherBlocks[name] = l.evaluateDefault(v)
 			}
 			l.evaluateForClusterBlock(v)
 		default:
 			l.evaluateVariable(v)
-			values[name] = v.value
+			forOtherBlocks[name] = v.value
 		}
 	}
-	l.ctx.Variables["var"] = cty.ObjectVal(values)
+	l.ctx.Variables["var"] = cty.ObjectVal(forOtherBlocks)
 	l.validateVariables()
 }
 
@@ -167,14 +170,14 @@ func (l *loader) evaluateForClusterBlock(v *variable) {
 	canStayUnknown := v.input == nil && l.options.Offline // Nothing connects, so a missing value is no error.
 	switch {
 	case v.input != nil && !isUsedByCluster:
-		l.add(outsideOfCommit(v, v.at))
+		l.add(notInCommitError(v, v.at))
 	case isUsedByCluster && !canStayUnknown:
 		l.evaluateVariable(v)
 	}
 }
 
-// outsideOfCommit returns the error for the use of a variable whose value is not in the commit.
-func outsideOfCommit(v *variable, at hcl.Range) diag.Diagnostic {
+// notInCommitError returns the error for the use of a variable whose value is not in the commit.
+func notInCommitError(v *variable, at hcl.Range) diag.Diagnostic {
 	origin, fix := "It has no default.", "Give it a default."
 	if v.input != nil {
 		origin, fix = "It comes from "+v.input.from+".", "Remove that value, and make it the default."
@@ -186,13 +189,13 @@ func outsideOfCommit(v *variable, at hcl.Range) diag.Diagnostic {
 }
 
 // checkInCommit reports whether a block other than cluster can use a variable, and adds a diagnostic if the
-// variable's value is not in the commit. In a team's folder, a variable with a default causes only a warning.
-// Otherwise, the flags of a job could decide whether the team's folder has errors.
+// variable's value is not in the commit. In a team's folder, a variable with a default causes only a warning, and
+// the default is used. With an error, the flags of a job could decide whether the team is Broken.
 func (l *loader) checkInCommit(v *variable, at hcl.Range) bool {
 	if !l.isOutsideOfCommit(v) {
 		return true
 	}
-	d := outsideOfCommit(v, at)
+	d := notInCommitError(v, at)
 	fallsBackToDefault := l.team != nil && v.defaultExpr != nil
 	if fallsBackToDefault {
 		d.Severity = diag.SeverityWarning
@@ -351,21 +354,30 @@ func (l *loader) evaluateInput(v *variable, in *input, defaultValue cty.Value) c
 		l.reportBudget(at)
 		return cty.DynamicVal
 	}
-	wasEvaluated := err == nil
-	if wasEvaluated {
-		value, err = convert.Convert(v.withAttributeDefaults(value), wanted)
+	if err != nil {
+		l.add(v.invalidInput(in, wanted, err, at))
+		return cty.DynamicVal
 	}
-	if err == nil {
-		return value
+	converted, cause := convert.Convert(v.withAttributeDefaults(value), wanted)
+	if cause != nil {
+		if wanted.IsPrimitiveType() {
+			cause = nil // It would only repeat the type, as in "a number is required".
+		}
+		l.add(v.invalidInput(in, wanted, cause, at))
+		return cty.DynamicVal
 	}
+	return converted
+}
+
+// invalidInput returns the error for an input that gives no value of the wanted type. cause can be nil. It is not
+// shown for a sensitive variable, because it could quote the secret.
+func (v *variable) invalidInput(in *input, wanted cty.Type, cause error, at hcl.Range) diag.Diagnostic {
 	detail := fmt.Sprintf("The value from %s must have type %s", in.from, typeexpr.TypeString(wanted))
-	onlyRepeatsType := wasEvaluated && wanted.IsPrimitiveType() // For example, err is "a number is required".
-	if !v.sensitive && !onlyRepeatsType {
-		detail += ": " + err.Error()
+	if cause != nil && !v.sensitive {
+		detail += ": " + cause.Error()
 	}
 	detail = strings.TrimSuffix(detail, ".") + "."
-	l.add(diag.ErrorAt("invalid_variable", "Invalid value for variable "+phrase.Quote(v.name), detail, at))
-	return cty.DynamicVal
+	return diag.ErrorAt("invalid_variable", "Invalid value for variable "+phrase.Quote(v.name), detail, at)
 }
 
 // withAttributeDefaults fills in the optional attributes that a value lacks.

@@ -227,7 +227,7 @@ func (a *Access) admins() []string {
 // OwnPrincipals returns the principals that ballast may be running as when it changes ACLs. Normally these are the
 // principals in Reader.
 //
-// If none of those has the right to change ACLs, the guess may be wrong: the brokers may map the name differently, or
+// If none of them has the right to change ACLs, the guess may be wrong: the brokers may map the name differently, or
 // apply may use other credentials. The result then also includes every principal that has this right.
 func (a *Access) OwnPrincipals() []string {
 	if a == nil {

@@ -65,7 +65,7 @@ func (a ACL) Matches(try Attempt) bool {
 		return false
 	}
 	namesOperation := a.Operation == try.Operation || a.Operation == OpAll
-	return namesOperation || a.Allows(try.Operation, a.Resource) // Allows adds the implied operations.
+	return namesOperation || a.Allows(try.Operation, a.Resource) // Allows adds what an ALLOW rule implies.
 }
 
 // isInRange reports whether an address, or a whole range, is within a range such as "10.0.0.0/8". Kafka 4.4 accepts

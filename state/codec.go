@@ -45,7 +45,8 @@ func Encode(w io.Writer, s *Snapshot) error {
 // snapshots can be compared line by line. json.Indent would give every number a line.
 func writeLines(w io.Writer, text []byte) error {
 	out := bufio.NewWriter(w)
-	const partitionDepth = 5 // This many brackets enclose the fields of a partition.
+	// Five brackets enclose the fields of a partition: {"topics":[{"partitions":[{
+	const partitionDepth = 5
 	depth := 0
 	inString := false
 	for i := 0; i < len(text); i++ {

@@ -123,7 +123,7 @@ func ConfigConflicts(configs ConfigLookup, wasTiered bool) []ConfigConflict {
 		copyLagConflicts(configs, RemoteCopyLagBytes, LocalRetentionBytes, RetentionBytes))
 }
 
-// Retention configs have these special values. Both are negative, so any value above unlimited is a real limit.
+// Retention configs have these special values. Any value of 0 or more is a real limit.
 const (
 	unlimited = -1
 	// sameAsTotal makes a local retention equal to the topic's total retention.

@@ -145,10 +145,10 @@ func (f *DiskForecast) eachDisk(p *Partition, id BrokerID, path string, visit fu
 	}
 }
 
-// accountForLive enters the current size of a partition's replicas in their disks. After all partitions, Disk.Used
-// includes the live replicas, and Disk.Planned does not:
-//   - If the broker reports its disk, both start as the space in use. So the size is subtracted from Planned.
-//   - If the capacity is declared, both start at 0. So the size is added to Used.
+// accountForLive makes Disk.Used include a partition's live replicas, and Disk.Planned exclude them. addPlanned adds
+// the planned replicas later. For a replica of 10 GB:
+//   - If the broker reports its disk, Used and Planned start as the space in use. So Planned shrinks by 10 GB.
+//   - If the capacity is declared, Used and Planned start at 0. So Used grows by 10 GB.
 func (f *DiskForecast) accountForLive(p *Partition) {
 	enter := func(id BrokerID, path string, bytes int64) {
 		f.eachDisk(p, id, path, func(d *Disk) {
@@ -221,8 +221,8 @@ func (d *Disk) addGrowth(topic topicOnDisk, g *growth, isLeaving bool) {
 	last.replicas = append(last.replicas, g)
 }
 
-// growthAfter returns the change in bytes after the given time. A ramp is one replica's change in size at a constant
-// speed. The function include selects the ramps that count.
+// growthAfter returns the change in bytes after the given time. It sums the ramps that the function include accepts.
+// A ramp is one replica's change in size at a constant speed.
 //
 // A log at its retention limit grows in cycles: it gains a segment, and then Kafka deletes one. The partitions of one
 // topic peak at about the same time, but different topics do not. So only the topic with the largest cycle counts.

@@ -102,8 +102,9 @@ func (t *traffic) worstGroup(nameOf func(*Broker) string) (worst *Peak, failed s
 }
 
 // MostLeaders returns the largest number of partitions that any broker leads after one other broker
-// fails, and the broker whose failure causes that. Unlike Failover, it needs no rates. It returns 0
-// and NoLeader if fewer than two brokers are alive.
+// fails, and the broker whose failure causes that. It takes the placement of the partitions from
+// layout. Unlike Failover, it needs no rates. It returns 0 and NoLeader if fewer than two brokers
+// are alive.
 func (s *Snapshot) MostLeaders(layout *Snapshot) (most int, failed BrokerID) {
 	live := newLiveBrokers(s)
 	if len(live.brokers) < 2 {

@@ -141,14 +141,9 @@ func growthOf(p *Partition, old, next Retention) growth {
 	if !p.Size.Known {
 		return growth{}
 	}
-	size, rate := float64(p.Size.Bytes), float64(p.WriteRate.BytesPerSecond)
-	g := growth{trend: ramp{bytes: next.peakAt(rate) - size, rate: rate}}
+	var g growth
 	if p.hasSteadyRate(old) {
-		isFirstSegment := p.Offsets != nil && p.Offsets.Earliest == 0 && size < next.Segment.Bytes
-		segmentsGrow := next.Segment.BytesAt(rate) > old.Segment.BytesAt(rate)
-		isNearLimit := size >= nearLimit*next.Local.BytesAt(rate)
-		// Even near the limit, the growth is lasting while the log fills its first segment, or if segments get larger.
-		g.isCyclic = isNearLimit && !isFirstSegment && !segmentsGrow
+		g = steadyGrowth(p, old, next)
 	} else {
 		g = guessedGrowth(p, old.Local, next)
 	}
@@ -158,9 +153,22 @@ func growthOf(p *Partition, old, next Retention) growth {
 	}
 	// The trend is flat or down. But a low rate can come from a quiet hour. So a partition is expected to shrink only
 	// as far as its retention forces it.
+	size := float64(p.Size.Bytes)
 	forcedChange := sizeKept(size, old, next) - size
 	smallerLoss := max(g.trend.bytes, forcedChange) // Both are negative, or 0.
 	return growth{trend: ramp{bytes: smallerLoss}}
+}
+
+// steadyGrowth forecasts a partition with a steady write rate. The log tends to the peak that the next retention
+// allows at that rate.
+func steadyGrowth(p *Partition, old, next Retention) growth {
+	size, rate := float64(p.Size.Bytes), float64(p.WriteRate.BytesPerSecond)
+	isFirstSegment := p.Offsets != nil && p.Offsets.Earliest == 0 && size < next.Segment.Bytes
+	segmentsGrow := next.Segment.BytesAt(rate) > old.Segment.BytesAt(rate)
+	isNearLimit := size >= nearLimit*next.Local.BytesAt(rate)
+	// Even near the limit, the growth is lasting while the log fills its first segment, or if segments get larger.
+	isCyclic := isNearLimit && !isFirstSegment && !segmentsGrow
+	return growth{trend: ramp{bytes: next.peakAt(rate) - size, rate: rate}, isCyclic: isCyclic}
 }
 
 // sizeKept estimates how many of a log's bytes remain once the next retention replaces the old one.
@@ -220,10 +228,12 @@ func (g *growth) addSurge(p *Partition, r Retention) {
 // hasMeanRate reports whether the write rate covers enough time to compare the current rate with it.
 func (p *Partition) hasMeanRate() bool { return p.WriteRate.Known && p.TrafficPeriod > time.Hour }
 
-// hasSteadyRate reports whether a partition's write rate predicts its future size better than its present size
-// does. The mean rate of a whole day always does. A rate from a short period is not trusted if Kafka already
-// deletes old records of the partition. The rate can then be a burst, or the application purges the log long
-// before its retention ends.
+// hasSteadyRate reports whether a forecast can rely on a partition's write rate. The exact mean of a whole day is
+// always trusted. Any other rate is in doubt if the log has lost records, and its size limit does not explain that.
+//
+// For example, a log with 7 days of retention has lost records, and holds only 10 minutes of writes at its measured
+// rate. Either that rate is a burst, or an application purges the log. In both cases, the log will not grow to 7 days
+// of writes at that rate.
 func (p *Partition) hasSteadyRate(r Retention) bool {
 	if !p.WriteRate.Known {
 		return false
@@ -244,8 +254,8 @@ func (p *Partition) hasSteadyRate(r Retention) bool {
 
 // growthOfAdded forecasts a partition that is added to a live topic. sibling is one of the existing partitions.
 //
-// The new partition takes over writes from the existing ones. Under a time limit, they lose as many bytes as it gains,
-// so no growth is forecast. If they are at their size limit, they stay that large, and the new partition adds to them.
+// The new partition takes over writes from the existing ones. Under a time limit, the topic's total size stays the
+// same, so no growth is forecast. But partitions at their size limit stay that large, so a new one needs extra space.
 func growthOfAdded(sibling *Partition, old, next Retention) growth {
 	rate := float64(sibling.WriteRate.BytesPerSecond)
 	hasSizeLimit := !math.IsInf(next.peak(), 1)

@@ -84,10 +84,10 @@ func (in *Inheritance) find(key string) *ConfigValue {
 	ofBrokers := in.brokerValues(key)
 	var seen []ConfigValue
 	for i := range in.snapshot.Topics {
+		v, isShown := in.snapshot.Topics[i].Config[key]
 		// A hosted cluster can force an override on a topic (see ConfigValue.Fixed). New topics
 		// probably get the same value, but that is not certain. So a forced value does not count as
 		// the default of a retention key, because those keys decide whether records are deleted.
-		v, isShown := in.snapshot.Topics[i].Config[key]
 		isForcedRetention := v.Fixed && IsRetentionKey(key)
 		if isShown && v.Source != SourceTopic && !isForcedRetention {
 			seen = append(seen, v)
@@ -142,10 +142,13 @@ var retentionUnits = []struct {
 // unit. It returns the zero value if the broker's configs do not show it.
 func (b *Broker) TopicDefault(key string) ConfigValue {
 	k, _ := TopicConfigNamed(key)
-	hasOtherUnits := key == RetentionMs // A broker can also set its retention in minutes or hours.
-	if v, isShown := b.Config[k.Broker]; isShown || !hasOtherUnits {
+	if v, isShown := b.Config[k.Broker]; isShown {
 		return v
 	}
+	if key != RetentionMs {
+		return ConfigValue{}
+	}
+	// A broker can also set its retention in minutes or hours.
 	for _, other := range retentionUnits {
 		v := b.Config[other.key]
 		if n, err := strconv.ParseInt(v.Value, 10, 32); err == nil {
@@ -161,7 +164,7 @@ func (b *Broker) TopicDefault(key string) ConfigValue {
 }
 
 // RetentionDefaults returns the names of the broker configs that decide which records a topic without overrides keeps.
-// They include TieredStorageConfig, which decides whether a topic can turn on tiered storage.
+// They include UncleanElection, and TieredStorageConfig, which decides whether a topic can turn on tiered storage.
 func RetentionDefaults() []string {
 	keys := []string{TieredStorageConfig, UncleanElection}
 	for _, other := range retentionUnits {

@@ -13,8 +13,9 @@ import "time"
 //
 //   - A new log, or one with a short retention: its size divided by the age of its oldest record. If writing has
 //     stopped, the size is divided by 24 hours.
-//   - A compacted or purged log: the records per second since the day's oldest remaining record, times a sampled
-//     record size. If the time index misses the day's records, the rate is the size divided by 24 hours.
+//   - A compacted log, or one that an application purges with DeleteRecords: the records per second since the day's
+//     oldest remaining record, times a sampled record size. If the time index misses the day's records, the rate is
+//     the size divided by 24 hours.
 //   - A log without a record from the last day: 0, unless a sample finds writes with old timestamps.
 //   - A tiered log: the local size divided by the local retention time. With fewer than ten segments or an upload
 //     backlog, it is sampled.
@@ -58,8 +59,8 @@ func (s *Snapshot) DayQueries(now time.Time) []OffsetQuery {
 }
 
 // RecentQueries returns a query for each log whose records cover only part of the last day. The
-// query looks for a record in the last quarter of the covered time. If there is none, the log was
-// written in a burst that has ended, such as a batch job.
+// query looks for a record in the last quarter of the covered time: in the last 2 hours, if the log
+// covers 8. If there is none, the log was written in a burst that has ended, such as a batch job.
 //
 // It also asks for the newest record of each compacted log that seems idle. A lookup by time can miss
 // the records of such a log if compaction has emptied its first segment, as seen on Kafka 4.4.
@@ -187,13 +188,14 @@ func (l dayLog) needsSample() bool {
 
 // hasRemovedRecords reports whether compaction or a purge has made a log's size a poor guide to the
 // size of its records. Compaction removes bytes, but keeps their offsets. A purge (DeleteRecords)
-// removes offsets, but keeps their bytes until the whole segment can be deleted. A log counts as
-// purged if it starts later than its retention explains.
+// removes offsets, but keeps their bytes until the whole segment can be deleted.
 func (l dayLog) hasRemovedRecords() bool {
 	return l.topic.Compacted() || l.isPurged()
 }
 
-// isPurged reports whether the log has lost its first records, although neither limit of its retention is near.
+// isPurged guesses whether an application deletes the log's records. The sign is that the log has lost its first
+// records, although it is near neither its time limit nor its size limit. An example is a small log with 7 days of
+// retention whose first record has offset 5000 and is an hour old.
 func (l dayLog) isPurged() bool {
 	if l.Earliest <= 0 {
 		return false
@@ -339,12 +341,13 @@ func (l dayLog) localWrites() (writes, bool) {
 		return writes{}, false
 	}
 
-	// At the sampled rate, the log would hold rate * retention records. It may hold up to maxSampleRatio times as many.
-	sampled := l.sampledWrites()
 	records := l.Latest - l.Earliest
-	maxPlausibleRecords := maxSampleRatio * retention * float64(sampled.records) / sampled.period.Seconds()
-	if sampled.records > 0 && float64(records) > maxPlausibleRecords {
-		return writes{}, false
+	if sampled := l.sampledWrites(); sampled.records > 0 {
+		// At the sampled rate, the log would hold rate * retention records. It may hold up to maxSampleRatio times as many.
+		maxPlausibleRecords := maxSampleRatio * retention * float64(sampled.records) / sampled.period.Seconds()
+		if float64(records) > maxPlausibleRecords {
+			return writes{}, false
+		}
 	}
 	return writes{records: records, recordSize: l.meanRecordSize(), period: seconds(retention), approximate: true}, true
 }

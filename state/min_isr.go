@@ -7,7 +7,7 @@ func (s *Snapshot) CapsMinISR() bool { return s.MinISRCapped == nil || *s.MinISR
 
 // RequiredISR returns how many replicas of a partition must be in sync for acks=all writes, given
 // its topic's min.insync.replicas. Since Kafka 3.7, the result is capped at the number of replicas,
-// including those that a move adds (Partition.effectiveMinIsr, KIP-966).
+// including those that a move adds (KIP-966, Partition.effectiveMinIsr in Kafka's source).
 func (s *Snapshot) RequiredISR(p *Partition, minISR int) int {
 	if !s.CapsMinISR() {
 		return minISR

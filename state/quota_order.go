@@ -8,7 +8,7 @@ const (
 
 // BindingQuota returns the quota that limits the given clients for one key, and that quota's value. The value is nil if
 // no quota applies, or if the quotas are unknown. Kafka picks the first matching quota separately for each key
-// (KIP-55). If clients omits the user or the client id, BindingQuota assumes a name that no quota mentions.
+// (KIP-55). If clients names only a user, quotas for a specific client id are ignored, and the other way around.
 func (s *Snapshot) BindingQuota(clients Entity, key string) (quota Entity, value *string) {
 	for _, q := range ParseQuotaEntity(clients.Name).matching() {
 		quota = Entity{Block: Quotas.Block, Name: q.String()}
@@ -19,8 +19,11 @@ func (s *Snapshot) BindingQuota(clients Entity, key string) (quota Entity, value
 	return Entity{}, nil
 }
 
-// matching returns the entities that match all clients of q, in the order in which Kafka tries them. A nil name stands
-// for Kafka's default entity. A user or client id that q omits is also nil, so an entity can appear twice.
+// matching returns the entities whose quotas can apply to q, in the order in which Kafka tries them. A nil name stands
+// for Kafka's default entity.
+//
+// If q omits the user or the client id, the default takes its place. For example, if q has only a user, client is nil
+// and the first two entries are equal. The duplicate is harmless, because the first match wins.
 func (q QuotaEntity) matching() []QuotaEntity {
 	if ip, hasIP := q[QuotaIP]; hasIP {
 		return []QuotaEntity{{QuotaIP: ip}, {QuotaIP: nil}}

@@ -85,8 +85,8 @@ type Snapshot struct {
 	// LastApplied lists the Git commits of the configuration that are in effect. Its first entry is the commit that
 	// was applied most recently after a merge. It is nil if that commit is unknown.
 	//
-	// That commit can have errors in one part, such as a team's folder. The part then stays as it was in the last commit
-	// in which it was valid. Those older commits follow in the list, the latest first.
+	// Older commits follow, the latest first, if parts of them are still in effect. For example, a team's folder is valid
+	// in commit A, but has errors in the next commit, B. That folder stays as it was in A, so the list is B, A.
 	LastApplied []AppliedCommit
 
 	// NotOffered has the features of Kafka that this cluster lacks.
@@ -105,7 +105,7 @@ type Snapshot struct {
 
 	// MinISRCapped says whether the brokers cap min.insync.replicas at a partition's number of
 	// replicas, including those that a move is adding. They do since Kafka 3.7
-	// (Partition.effectiveMinIsr). It is nil if that is unknown.
+	// (Partition.effectiveMinIsr in Kafka's source). It is nil if that is unknown.
 	MinISRCapped *bool
 }
 

@@ -47,7 +47,7 @@ func (b *Broker) skipsTiered() bool { return isTrue(b.Config[SkipTieredConfig]) 
 // records has no such offset, as seen on Kafka 4.4. The broker can be nil.
 func (t *Topic) CannotStartCopy(p *Partition, to *Broker) bool {
 	isLocalLogEmpty := p.Size == KnownSize(0)
-	mayHaveHadRecords := p.Offsets == nil || p.Offsets.Earliest > 0
+	mayHaveHadRecords := p.Offsets == nil || p.Offsets.Earliest > 0 // A log that was never written starts at 0.
 	isAllRemote := isLocalLogEmpty && mayHaveHadRecords && t.Tiered()
 	return isAllRemote && to != nil && to.skipsTiered()
 }
@@ -79,7 +79,7 @@ func (t *Topic) Lag(p *Partition, committed int64) int64 {
 // RemoteRecords returns how many records of the topic are only in tiered storage, or false if that is unknown.
 func (t *Topic) RemoteRecords() (records int64, known bool) {
 	if !t.Tiered() {
-		// The topic can still have remote records if its config is unread, or if brokers report remote data of it.
+		// The count of 0 is certain only if the config was read, and no broker reports remote data of the topic.
 		isOnlyLocal := t.Config != nil && !t.RemoteLogDir
 		return 0, isOnlyLocal
 	}
@@ -132,8 +132,9 @@ func (t *Topic) WholeSize(p *Partition) Size {
 // RegrownSizes estimates the local size that each partition of a tiered topic will grow back to. A new replica that has
 // skipped the tiered records starts small, and grows until it holds the whole local retention.
 //
-// The estimate scales the size of the largest partition by the latest offsets. If the largest has 10 GB at offset 1000,
-// a partition at offset 500 is expected to reach 5 GB. The result is nil if sizes or offsets are unknown.
+// The estimate assumes that a partition's size is proportional to its latest offset, and takes the largest partition as
+// the reference. If the largest has 10 GB at offset 1000, a partition at offset 500 is expected to reach 5 GB. The
+// result is nil if sizes or offsets are unknown.
 func (t *Topic) RegrownSizes() (bytes []int64) {
 	isUnread := func(p Partition) bool { return p.Offsets == nil || !p.Size.Known }
 	if len(t.Partitions) == 0 || slices.ContainsFunc(t.Partitions, isUnread) {

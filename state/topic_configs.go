@@ -35,9 +35,9 @@ type TopicConfig struct {
 type ValidValues struct {
 	// Words lists the allowed values of a string, or of the items of a list.
 	Words []string
-	// Min and Max are the bounds of a number. If Min equals Max, there are no bounds. Max can be infinite.
+	// Min and Max are the bounds of a number. Max can be infinite. If both are 0, there are no bounds.
 	Min, Max float64
-	// The field Also is one more valid number outside of the bounds, or "".
+	// The field Also is one more valid number outside of the bounds, such as -1 for compression.gzip.level, or "".
 	Also string
 	// MinBefore4 is the minimum in releases before Kafka 4.0, which raised it (KIP-1030). It is 0
 	// if the minimum has not changed.

@@ -15,7 +15,8 @@ import (
 // maxRate caps a rate, so that sums of rates cannot overflow. No real partition comes near this many bytes per second.
 const maxRate = 1 << 38
 
-// maxTrafficPeriod is far above the period of any rate.
+// maxTrafficPeriod is the longest local retention from which localWrites computes a rate. A longer retention is as good
+// as unlimited.
 const maxTrafficPeriod = 3650 * Day
 
 // TrafficParts are the parts of a cluster that must be read to compute the rates.
@@ -83,7 +84,7 @@ func (s *Snapshot) queriesWhere(keep func(*Topic, *Partition, *OffsetQuery) bool
 	return queries
 }
 
-// Positions are how far a partition has been written and read.
+// Positions holds the offsets that show how far a partition has been written and read.
 type Positions struct {
 	// Offsets covers the records on the leader's disk.
 	Offsets

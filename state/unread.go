@@ -179,7 +179,7 @@ type partInfo struct {
 	needs Right
 }
 
-// parts describes each Part, except those that stand for one of ValueKinds.
+// parts describes each Part constant. A ValueKind, such as Quotas, also has a Part, which Part.info describes.
 var parts = map[Part]partInfo{
 	PartTopic:         {"the partitions", "topic", Right{Operation: OpDescribe, Topic: Wildcard}},
 	PartTopicList:     {"the list of all topics", "", Right{Operation: OpDescribe, Topic: Wildcard}},

@@ -7,10 +7,10 @@ import (
 	"strings"
 )
 
-// Plain values are the settings of a cluster that are only a key with a value, such as quotas. The
-// same code plans, merges, imports and checks for drift in all kinds. value_kinds.go declares the kinds.
+// Plain values are the settings of a cluster that are only a key with a value, such as quotas.
+// value_kinds.go declares their kinds. All kinds share the code for plans, merges, imports and drift checks.
 
-// ValueKind describes one kind of plain value. Its values belong to entities, such as the quota of one user.
+// ValueKind describes one kind of plain value. Each value belongs to an entity, as a quota belongs to a user.
 type ValueKind struct {
 	// Block is the type of the kind's HCL blocks. It is also the first part of their addresses.
 	Block string
@@ -144,15 +144,15 @@ type ValueSet struct {
 	// Denied means that the values are unreadable because a right is missing.
 	Denied bool `json:"denied,omitempty"`
 	// Entities has the values by entity name and key, in Kafka's notation. An entity without values
-	// is missing.
+	// has no entry.
 	Entities map[string]map[string]string `json:"entities,omitempty"`
 }
 
 // IsKnown reports whether the set has all values of its kind. A nil set was not read.
 func (set *ValueSet) IsKnown() bool { return set != nil && set.Unreadable == "" && !set.NotOffered }
 
-// ValuesOf returns the values of an entity by key. If the second result is false, the values can be incomplete. The
-// caller must not change them.
+// ValuesOf returns the values of an entity by key. The caller must not change them. If the values of the entity's kind
+// are not known, known is false and the map can be incomplete.
 func (s *Snapshot) ValuesOf(e Entity) (values map[string]string, known bool) {
 	set := s.Values[e.Block]
 	switch {

@@ -26,7 +26,7 @@ func Fail(summary, detail string, args ...any) error {
 	return FailAt(Source{}, "", summary, detail, args...)
 }
 
-// FailAt is like Fail, but adds a line of the configuration and a code for JSON documents. Both can be empty.
+// FailAt is like Fail, but adds a position in the configuration and a code for JSON documents. Both can be empty.
 func FailAt(at Source, code, summary, detail string, args ...any) error {
 	var remedies []Remedy
 	for _, arg := range args {

@@ -10,13 +10,13 @@ import (
 // minTopicsInGroup is how many topics Group needs to form a group.
 const minTopicsInGroup = 3
 
-// minTopicsOfOneLine replaces minTopicsInGroup if one source line affects all of the topics.
+// minTopicsOfOneLine is how many topics are enough for a group if one source line affects all of them.
 const minTopicsOfOneLine = 2
 
 // maxDifferentErrors is how many different errors with the same code are shown separately. More are grouped.
 const maxDifferentErrors = 10
 
-// Similar is a diagnostic that also represents similar diagnostics of other topics.
+// Similar is a diagnostic to show, with the other topics that have the same problem.
 type Similar struct {
 	Diagnostic
 	// Others are the other topics, sorted. It is empty if the diagnostic is not grouped.
@@ -99,31 +99,11 @@ func (k groupKey) minTopics() int {
 	return minTopicsInGroup
 }
 
-// groupKeys returns a function that chooses the key by which a diagnostic is grouped. It chooses the looseKey if
-// several diagnostics share that key, and otherwise the exactKey. For errors, the looseKey also needs more than
-// maxDifferentErrors different wordings.
-func groupKeys(all []Diagnostic) func(Diagnostic) groupKey {
-	joinsLoosely := map[groupKey]bool{}
-	for _, alike := range lists.GroupBy(all, looseKey) {
-		key := looseKey(alike[0])
-		areFewErrors := key.severity == SeverityError && countWordings(alike) <= maxDifferentErrors
-		if len(alike) == 1 || areFewErrors {
-			continue
-		}
-		joinsLoosely[key] = true
-	}
-	return func(d Diagnostic) groupKey {
-		if key := looseKey(d); joinsLoosely[key] {
-			return key
-		}
-		return exactKey(d)
-	}
-}
-
 // exactKey joins only diagnostics with the same wording.
 func exactKey(d Diagnostic) groupKey { return groupKey{wording: wordingOf(d)} }
 
-// looseKey is like exactKey, without the parts that can differ within a group.
+// looseKey also joins diagnostics whose texts differ, in the three cases that Group lists. It is the exactKey with
+// the detail left empty, and in two cases the summary too. For any other diagnostic, it is the same as the exactKey.
 func looseKey(d Diagnostic) groupKey {
 	key := exactKey(d)
 	if d.Topic == "" {
@@ -144,4 +124,27 @@ func looseKey(d Diagnostic) groupKey {
 		key.line = Source{File: d.File, Line: d.Line}
 	}
 	return key
+}
+
+// groupKeys decides for each diagnostic whether its group can have different texts. It returns a function that gives
+// the looseKey if so, and the exactKey if not.
+//
+// For example, 4 errors with the same code and different texts keep their exact keys, so each text is shown. With 40
+// different texts, they all get the same loose key and can form one group.
+func groupKeys(all []Diagnostic) func(Diagnostic) groupKey {
+	joinsLoosely := map[groupKey]bool{}
+	for _, alike := range lists.GroupBy(all, looseKey) {
+		key := looseKey(alike[0])
+		if key.severity == SeverityError {
+			joinsLoosely[key] = countWordings(alike) > maxDifferentErrors
+		} else {
+			joinsLoosely[key] = len(alike) > 1
+		}
+	}
+	return func(d Diagnostic) groupKey {
+		if key := looseKey(d); joinsLoosely[key] {
+			return key
+		}
+		return exactKey(d)
+	}
 }

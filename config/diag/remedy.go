@@ -57,23 +57,23 @@ func (r Remedy) Lines(width int) (lines []string) {
 			lines[len(lines)-1] += " " + toCopy
 		}
 	}
-	label := r.Purpose
+	opening := r.Purpose
 	if r.Declare != "" {
 		instruction := ", declare"
 		if r.In != "" {
 			instruction += " this in " + r.In
 		}
-		add(label+instruction+":", r.Declare)
-		label = "Then run"
+		add(opening+instruction+":", r.Declare)
+		opening = "Then run"
 	}
 	if len(r.First) > 0 {
-		add(label+":", r.First.String())
-		label = "Then run"
+		add(opening+":", r.First.String())
+		opening = "Then run"
 	}
 	if r.Input != "" {
-		add(label+":", "echo "+phrase.ShellWord(r.Input)+" | "+r.Command.String())
+		add(opening+":", "echo "+phrase.ShellWord(r.Input)+" | "+r.Command.String())
 	} else if len(r.Command) > 0 {
-		add(label+":", r.Command.String())
+		add(opening+":", r.Command.String())
 	}
 	for _, note := range r.Notes {
 		add(note, "")

@@ -75,7 +75,12 @@ func (f *File) correction(line int) string {
 		blockType, label := m[1], m[2]
 		return fmt.Sprintf("Put the label in double quotes: %s %q {", blockType, label)
 	}
-	// The parser reports a missing equals sign only when it reaches a key of the map, so search a few lines back.
+	return f.missingEqualsAdvice(line)
+}
+
+// missingEqualsAdvice returns advice if a map is written like a block: "config {" instead of "config = {". Otherwise
+// it returns "". The parser fails only when it reaches a key of the map, so the search goes a few lines back.
+func (f *File) missingEqualsAdvice(line int) string {
 	const searchedLines = 5
 	firstSearched := max(1, line-searchedLines+1)
 	for at := line; at >= firstSearched; at-- {

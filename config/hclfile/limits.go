@@ -66,7 +66,8 @@ func CheckLimits(name string, src []byte) *diag.Diagnostic {
 }
 
 // nesting estimates from tokens how deeply the parser will recurse. Each open bracket is one level. So is each
-// operator since the last comma or line break inside that bracket.
+// operator since the last comma or line break inside that bracket. For example, the depth in (a + b + c) reaches 4.
+// The parenthesis counts as a bracket and as an operator, and each plus adds one level.
 type nesting struct {
 	// innermost is the last bracket that is not closed yet.
 	innermost bracket
@@ -78,6 +79,7 @@ type nesting struct {
 }
 
 type bracket struct {
+	// operators counts the operators of the current expression in this bracket.
 	operators int
 	// ignoresNewlines means that a line break does not end an expression, as within parentheses and lists.
 	ignoresNewlines bool

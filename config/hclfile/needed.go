@@ -46,6 +46,7 @@ func UsedNames(blocks []*hclsyntax.Block, kinds []string) NameSet {
 		}
 		return nil
 	}
+	// A used variable or local can refer to more names, so repeat the search until it finds no new name.
 	for foundMore := true; foundMore; {
 		countBefore := len(used)
 		for _, b := range blocks {

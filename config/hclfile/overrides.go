@@ -12,7 +12,8 @@ import (
 // expressions in other types.
 
 // StatedValues returns the expressions that a block states outside of its "on" blocks. The keys are paths such as
-// "partitions", "config.retention.ms" and "replicas.racks". Configs whose keys are not literals have the path "config".
+// "partitions", "config.retention.ms" and "replicas.racks".
+// If the config map or one of its keys is computed, as in config = local.x, the path "config" has the whole map.
 func StatedValues(b *hclsyntax.Block) map[string]hclsyntax.Expression {
 	values := map[string]hclsyntax.Expression{}
 	for name, a := range b.Body.Attributes {

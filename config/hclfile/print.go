@@ -47,13 +47,13 @@ func printDiagnostic(out io.Writer, d diag.Diagnostic, f *File, o PrintOptions) 
 	printHeadline(out, d, o)
 	switch {
 	case d.File != "" && d.Line > 0:
-		inBlock := f.describeBlockAt(d.Line)
+		where := f.describeBlockAt(d.Line)
 		// Name the topic too, unless the block's label already does. A defaults or for_each block covers many topics.
 		quotedTopic := phrase.QuoteShort(d.Topic, maxShownLabel)
-		if d.Topic != "" && !strings.Contains(inBlock, quotedTopic) {
-			inBlock += ", for topic " + quotedTopic
+		if d.Topic != "" && !strings.Contains(where, quotedTopic) {
+			where += ", for topic " + quotedTopic
 		}
-		fmt.Fprintf(out, "\n  on %s line %d%s", phrase.OneLine(d.File), d.Line, inBlock)
+		fmt.Fprintf(out, "\n  on %s line %d%s", phrase.OneLine(d.File), d.Line, where)
 		if f.isPrintable(d.Line) {
 			fmt.Fprintln(out, ":")
 			printSource(out, d, f, o)

@@ -62,7 +62,8 @@ func CheckBareNumber(key, value string, at hcl.Range) diag.Diagnostic {
 // IsClean reports whether Check accepts a config with neither an error nor a warning.
 func IsClean(key, value string) bool { return Check(key, value, hcl.Range{}).Code == "" }
 
-// CheckBareNumber never warns of a duration of at least minBareMs, or of a size of at least minBareBytes.
+// A bare number is one without a unit. A bare duration or size that reaches these limits is always plausible, so
+// CheckBareNumber accepts it.
 const (
 	minBareMs    = 10_000
 	minBareBytes = 1 << 20

@@ -207,9 +207,9 @@ func IntValue(s string) int {
 	return n
 }
 
-// IsForeignKey reports whether another tool owns a config key, so that a plan keeps an override
-// that is not declared. That is true for the lists of throttled replicas, for the configs of
-// vendors, and for keys that match one of the globs in ignored.
+// IsForeignKey reports whether another tool owns a config key, and so a plan must leave it on a topic that does
+// not declare it. That is true for the lists of throttled replicas, for the configs of vendors, and for keys that
+// match one of the globs in ignored.
 func IsForeignKey(key string, ignored []string) bool {
 	return IsThrottleKey(key) || IsVendorKey(key) || wildcard.MatchAny(ignored, key)
 }

@@ -5,8 +5,8 @@ import "strconv"
 // longestMilliseconds is 99,999 days, the most that ParseDuration reads.
 const longestMilliseconds = 99_999 * 86_400_000
 
-// FormatMilliseconds returns a duration in the largest unit that divides it, such as "7d". If no unit above "ms"
-// divides n, it writes "ms" only for an n below minBare. It writes no unit if n is below 1, or more than 99,999 days.
+// FormatMilliseconds returns a duration in the largest unit that divides it, such as "7d". It omits the unit "ms"
+// if n is at least minBare. It writes no unit at all if n is below 1, or more than 99,999 days.
 func FormatMilliseconds(n, minBare int64) string {
 	if n <= 0 || n > longestMilliseconds {
 		return strconv.FormatInt(n, 10)
@@ -14,8 +14,8 @@ func FormatMilliseconds(n, minBare int64) string {
 	return format(n, minBare, []unit{{"d", 86_400_000}, {"h", 3_600_000}, {"m", 60_000}, {"s", 1000}, {"ms", 1}})
 }
 
-// FormatBytes returns a size in the largest unit that divides it, such as "5GB". If no unit above "B" divides n,
-// it writes "B" only for an n below minBare. It writes no unit if n is negative.
+// FormatBytes returns a size in the largest unit that divides it, such as "5GB". It omits the unit "B" if n is
+// negative, or at least minBare.
 func FormatBytes(n, minBare int64) string {
 	largestFirst := []unit{{"GiB", 1 << 30}, {"GB", 1e9}, {"MiB", 1 << 20}, {"MB", 1e6}, {"KiB", 1 << 10}, {"B", 1}}
 	return format(n, minBare, largestFirst)

@@ -80,11 +80,12 @@ var numberedUser = regexp.MustCompile(`^User:[0-9]+$`)
 
 func isNumbered(acl state.ACL) bool { return numberedUser.MatchString(acl.Principal) }
 
-// withNames replaces the numbered principals in acls, which is sorted, with the names in a second answer.
+// withNames replaces numbered principals with their names. acls is the sorted list of all ACLs, and named is the answer
+// to the filter namedUsers.
 //
-// The answers do not say which number belongs to which name. So withNames counts the principals of each rule. A rule is
-// an ACL without its principal, such as "allow Read on topic orders". If a rule has two numbers and gains two names,
-// the numbers are dropped. If it gains only one name, both numbers stay next to that name.
+// The lists do not say which number belongs to which name. So withNames counts the principals of each rule. A rule is
+// an ACL without its principal, such as "allow Read on topic orders". If a rule has two numbers in acls and two new
+// names in named, the names replace the numbers. If it has only one new name, the name is added and both numbers stay.
 func withNames(acls, named []state.ACL) []state.ACL {
 	rule := func(acl state.ACL) state.ACL {
 		acl.Principal = ""
@@ -93,7 +94,8 @@ func withNames(acls, named []state.ACL) []state.ACL {
 	for i := range named {
 		named[i].Principal = strings.Replace(named[i].Principal, "UserV2:", "User:", 1)
 	}
-	// An ACL for the literal principal "UserV2:*" has just become "User:*". Drop it, or it would seem to cover all users.
+	// Apache Kafka takes the filter literally, and returns any ACL whose principal is "UserV2:*". The loop above has
+	// renamed that principal to "User:*", which means all users. Drop these ACLs, since nobody has granted them.
 	named = slices.DeleteFunc(state.SortedACLs(named), func(acl state.ACL) bool { return acl.Principal == state.AnyUser })
 	newNames := state.ACLsWithout(named, acls)
 	numbered := lists.Filter(state.ACLsWithout(acls, named), isNumbered)

@@ -57,10 +57,11 @@ func (c *Client) checkAddresses(ctx context.Context, s *state.Snapshot) error {
 	return nil
 }
 
-// checkIdentity returns an error if another broker answers at the address of b. Most answers do not
-// say who sent them, but a broker describes only its own configs. So if the address refused to
-// describe b's configs, checkIdentity asks the same address for the configs of the other brokers.
-// This needs DescribeConfigs on the cluster. Before Kafka 4.4, there is no other way to tell which broker answers.
+// checkIdentity returns an error if another broker answers at the address of b.
+//
+// Before Kafka 4.4, only DescribeConfigs reveals which broker answers: a broker refuses to describe any broker but
+// itself. So if b's address has refused to describe b, checkIdentity asks it to describe the other brokers. If it
+// describes broker 2, the address leads to broker 2. This needs the right DescribeConfigs on the cluster.
 func (c *Client) checkIdentity(ctx context.Context, s *state.Snapshot, live []state.Broker, b *state.Broker) error {
 	unread, isUnread := s.FindUnread(state.PartBrokerConfig, fmt.Sprint(b.ID))
 	if !isUnread {

@@ -116,8 +116,8 @@ func (c *Client) topicsFromTwo(
 				return first, from, a.snapshot, nil
 			}
 		case <-tooSlow:
-			// One broker has answered. If two more requests are open, an earlier tick has asked a third broker.
-			hasAskedThird := pending > 1
+			// The second answer is late. Ask a third broker at the first tick, and stop waiting at the next.
+			hasAskedThird := pending > 1 // The requests to the second and the third broker are both open.
 			if hasAskedThird || len(unasked) == 0 {
 				return first, from, nil, nil // Do without a second answer.
 			}

@@ -107,8 +107,8 @@ func (d *directory) rankedAlive() []*connection.Broker {
 	return slices.DeleteFunc(d.ranked(), func(b *connection.Broker) bool { return b == d.bootstrap })
 }
 
-// checkOutage finds out whether a slow broker is the only one that hangs, by probing one other broker. If several
-// brokers hang one second later, checkOutage probes all brokers, so that their timeouts run in parallel.
+// checkOutage finds out whether a slow broker is the only one that hangs. It probes one other broker, and counts the
+// hanging brokers a second later. If there are several, it probes all brokers, so that their timeouts run in parallel.
 func (d *directory) checkOutage(slow *connection.Broker) {
 	if !slow.Hangs() {
 		return

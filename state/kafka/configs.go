@@ -19,8 +19,8 @@ const configBatchSize = 250
 
 // Configs reads the effective configs of each resource: the named keys, or all keys if keys is nil.
 // It leaves out the configs that Kafka marks as sensitive. It returns the configs and an error for
-// each resource. The last result is set if a whole request failed, unless that request was for the
-// configs of one particular broker.
+// each resource, and a separate error if a whole request has failed. A failed request for one broker's
+// own configs sets only the error of that resource.
 func (c *Client) Configs(
 	ctx context.Context, resources []state.ConfigResource, keys []string,
 ) ([]map[string]state.ConfigValue, []error, error) {
@@ -32,7 +32,7 @@ func (c *Client) Configs(
 		indexes := batches[batch]
 		broker := brokerOf(resources[indexes[0]])
 		results, err := describeConfigs(ctx, c.readFrom(broker), pick(resources, indexes), keys)
-		if broker == anyBroker { // If one particular broker fails, only its own resource gets the error.
+		if broker == anyBroker {
 			requestErrs[batch] = err
 		}
 		// A failed request has no results, so all of its resources keep the request's error.
@@ -182,8 +182,8 @@ func checkValueLength(name, value string) error {
 }
 
 // AlterConfigs sets and deletes configs (KIP-339). Values that are empty or too long are not
-// sent, and get kerr.InvalidRequest. It returns one error per resource. The last result is set if
-// a whole request has failed, unless that request was for the configs of one particular broker.
+// sent, and get kerr.InvalidRequest. It returns one error per resource, and a separate error if a whole
+// request has failed. A failed request for one broker's own configs sets only the error of that resource.
 func (c *Client) AlterConfigs(ctx context.Context, alters []state.AlterConfigs) ([]error, error) {
 	target := func(a state.AlterConfigs) state.BrokerID { return brokerOf(a.Resource) }
 	return configWriter(execute).writeByBroker(ctx, c, alters, target)

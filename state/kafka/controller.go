@@ -93,7 +93,7 @@ func (c *Client) awaitController(ctx context.Context, read func(context.Context)
 	lacksController := isAny(err, failoverErrors) || state.CauseOf(err) == state.CauseTimeout
 	callerGaveUp := ctx.Err() != nil
 	if lacksController && !callerGaveUp {
-		// The last attempt may only have run into the limit. Prefer the error before it, which can name a dead controller.
+		// The limit may have cut the last attempt short. So prefer the previous error, which can name a dead controller.
 		return noController(cmp.Or(previousErr, err))
 	}
 	return err

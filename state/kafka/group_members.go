@@ -71,6 +71,7 @@ func (c *Client) describeInBatches(ctx context.Context, listed []state.GroupList
 		inParallel(len(batches), func(i int) {
 			names := batches[i]
 			// All groups of a batch have the same coordinator, so any of their names leads to it.
+			// Errors are ignored, because AddMembers reads each missing group again.
 			_ = c.readFromCoordinator(ctx, names[0], func(from requester) error {
 				described := describeBatch(ctx, from, ofType[0].Type, names)
 				mu.Lock()

@@ -99,8 +99,11 @@ func (c *Client) readGroupBatch(ctx context.Context, groups []string, add func(g
 		var answers map[string]groupOffsets
 		err := c.readFromCoordinator(ctx, first, func(from requester) (err error) {
 			answers, err = fetchGroupOffsets(ctx, from, groups)
+			if err != nil {
+				return err
+			}
 			if _, isMentioned := answers[first]; !isMentioned {
-				return cmp.Or(err, errGroupNotMentioned)
+				return errGroupNotMentioned
 			}
 			return answers[first].err
 		})
@@ -178,7 +181,7 @@ func decodeGroupOffsets(g *kmsg.OffsetFetchResponseGroup) groupOffsets {
 }
 
 // isOffsetUnknown reports whether a partition's error code means that its offset could not be read.
-// That holds for any error except "unknown topic", because a deleted topic has no offsets.
+// "Unknown topic" does not count: the topic was deleted, so it is known to have no offsets.
 func isOffsetUnknown(code int16) bool {
 	isDeleted := code == kerr.UnknownTopicOrPartition.Code || code == kerr.UnknownTopicID.Code
 	return code != 0 && !isDeleted

@@ -105,8 +105,8 @@ func (c *Client) describeGroup(ctx context.Context, from requester, listing stat
 	}
 	mayBeConsumerGroup := listing.Type == "" && errors.Is(err, kerr.GroupIDNotFound)
 	if mayBeConsumerGroup && c.supports(kmsg.ConsumerGroupDescribe.Int16()) {
-		// Brokers that have KIP-848 turned off refuse this second request. After any refusal, return
-		// the "group not found" of the first request, which is more useful.
+		// Brokers that have KIP-848 turned off refuse this second request. So any refusal is ignored,
+		// and the caller gets the more useful "group not found" from the first request.
 		consumer, consumerErr := describeConsumerGroup(ctx, from, listing.Name)
 		if consumerErr == nil || isUnanswered(consumerErr) {
 			return consumer, consumerErr

@@ -90,11 +90,14 @@ func (c *Client) ReassignmentDenial(ctx context.Context) (denial, err error) {
 		_, err := c.sendReassignments(ctx, from, nil)
 		return err
 	})
+	if failure == nil {
+		return nil, nil // The cluster has accepted the request.
+	}
 	if !state.CauseOf(failure).IsDenial() {
-		return nil, failure // It is nil if the cluster has accepted the request.
+		return nil, failure // The check itself has failed.
 	}
 	if !lacksRight(failure) {
-		return failure, nil
+		return failure, nil // The denial has nothing to do with rights.
 	}
 	// The cluster says that a right is missing. Find out whether that is true.
 	allowed, err := c.clusterOperations(ctx)

@@ -65,7 +65,7 @@ type Log struct {
 	// epochIsOpen means that the next record can be written in that epoch. Otherwise the record
 	// needs a new epoch.
 	epochIsOpen bool
-	// start is the offset that new messages name as the place for readers to start.
+	// start is the offset at which readers can start. New messages carry it in their start header.
 	start int64
 	// last is the record that Append builds on. It is zero if the journal is empty, or its last record is unknown.
 	last recordID
@@ -81,15 +81,17 @@ type LogOptions struct {
 	Advise func(error) error
 	// Created is called when Lock has created the topic. It can be nil.
 	Created func()
-	// Late is called every 30 seconds while Lock waits for brokers to show the new topic. It can be nil.
+	// Late is called while Lock waits for brokers to show the new topic: after 3 seconds, and then every 30 seconds.
+	// It can be nil.
 	Late func(behind []state.BrokerID)
 }
 
 // defaultSession is the default of LogOptions.Session.
 const defaultSession = 15 * time.Second
 
-// failoverSessions is how many session timeouts it can take to confirm the lock if the group's coordinator hangs. Kafka
-// needs one timeout to fail over, and another until the old membership expires. The rest is for requests that time out.
+// failoverSessions is how long Held tries to confirm the lock, counted in session timeouts. It allows for a coordinator
+// that hangs: one session for Kafka to fail over, one for the old membership to expire, and two for requests that
+// time out.
 const failoverSessions = 4
 
 // answerTimeout returns how long the log waits for one broker before it tries another.
@@ -227,8 +229,8 @@ func (l *Log) Held(ctx context.Context) error {
 		l.lock.markLost(errUsedByAnother)
 	}
 	l.memberID = generation.MemberID
-	// Even if the topic shows no other run, a message of one can still be in transit. Its epoch would win over
-	// l.epoch, so the next record needs a new, higher epoch.
+	// Another run's message can still be in transit, even if the topic shows none. That message's epoch would win
+	// over l.epoch, so the next record needs a new, higher epoch.
 	l.epochIsOpen = false
 	return l.lock.knownLoss()
 }

@@ -89,8 +89,8 @@ func (c *logContents) add(m message) {
 	}
 }
 
-// hasApplied reports whether the contents have a message with its value. For a tombstone, it reports whether
-// the key is gone.
+// hasApplied reports whether the contents show the effect of m: they have m's key with m's value, or, if m is a
+// tombstone, they lack its key.
 func (c *logContents) hasApplied(m message) bool {
 	id, _ := parseKey(m.key)
 	found, exists := c.messages[id]

@@ -17,9 +17,11 @@ import (
 	"ballast/state/kafka/connection"
 )
 
-// fetch returns the messages of the journal's topic from an offset on. For kafka.LastOffset, it
-// returns no messages, but only the first and last offsets of the topic. While a failover may still
-// give the topic a leader that answers, fetch retries, for up to twice the client's timeout.
+// fetch returns the messages of the journal's topic from an offset on. It retries while a failover may still give the
+// topic a leader that answers, for up to twice the client's timeout.
+//
+// Pass kafka.LastOffset to learn only the topic's bounds, HighWatermark and LogStartOffset. LogStartOffset is left
+// at 0 if l.contents already reaches the end of the topic.
 func (l *Log) fetch(ctx context.Context, offset int64) (*kafka.FetchResponse, error) {
 	for began := time.Now(); ; {
 		leader, err := l.leader(ctx)

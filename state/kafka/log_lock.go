@@ -212,18 +212,16 @@ func (l *Log) awaitAssignment(ctx context.Context, lock *groupLock) (*groupLock,
 	if err == nil {
 		return lock, generation.MemberID, nil
 	}
-	// If another member has the partition, noteUnassigned marks the lock as lost, except for a member that preempts.
-	// That member stays in the group, to get the lock when the holder leaves.
-	waitsForHolder := errors.Is(err, errHeldByAnother) && lock.knownLoss() == nil
-	if waitsForHolder {
-		l.queued = lock
-	} else {
-		lock.release()
-	}
 	if errors.Is(err, errHeldByAnother) {
+		if lock.knownLoss() != nil {
+			lock.release()
+		} else {
+			l.queued = lock // This member preempts, and waits in the group until the holder leaves.
+		}
 		who, _, _ := l.Holder(ctx)
 		return nil, "", &LogHeldError{Topic: l.opts.Topic, Holder: who}
 	}
+	lock.release()
 	if errors.Is(err, kerr.GroupAuthorizationFailed) {
 		return nil, "", l.missingRight(ctx, state.Right{Operation: state.OpRead, Group: l.opts.Topic})
 	}

@@ -281,9 +281,8 @@ func (l *Log) writeBatch(ctx context.Context, messages []message) error {
 	}
 }
 
-// haveArrived reads the new messages of the topic, and reports whether all of the given messages
-// are among them. It returns an error if a later holder has written. Late messages from earlier
-// holders do not matter.
+// haveArrived reads the topic to its end, and reports whether all of the given messages have arrived.
+// It returns an error if a later holder has written. Late messages from earlier holders do not matter.
 func (l *Log) haveArrived(ctx context.Context, messages []message) (bool, error) {
 	end, err := l.read(ctx, l.contents.end, func(m message) bool {
 		l.contents.add(m)

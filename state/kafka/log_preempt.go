@@ -22,13 +22,13 @@ func (l *Log) OnPreempt(ctx context.Context, stop func(preemptor []byte)) {
 	go func(lock *groupLock) {
 		// Each rebalance assigns the lock to its holder again. The first assignment needs no check: if a preempting
 		// member had been in the group then, that member would have got the lock.
-		seen := 1
+		checkedAssignments := 1
 		for {
-			assignments, ok := lock.awaitNextAssignment(ctx, seen)
+			assignments, ok := lock.awaitNextAssignment(ctx, checkedAssignments)
 			if !ok {
 				return
 			}
-			seen = assignments
+			checkedAssignments = assignments
 			if preemptor, found := l.findPreemptor(ctx); found {
 				stop(preemptor)
 				return

@@ -65,20 +65,26 @@ func (l *Log) Checkpoint(ctx context.Context, record []byte) error {
 		return err
 	}
 	l.start = l.contents.oldestOffset()
-	// The tombstones come after the checkpoint, so every reader must fetch them. Writing the checkpoint once more,
-	// after the tombstones, lets readers skip them. That costs one request plus the bytes of the record.
-	// To compare the two costs, both are counted in tombstones.
-	const requestCost = maxItems
-	recordCost := len(record) / messageOverhead
-	if estimatedTombstones > requestCost+recordCost {
+	if isWorthRewriting(record, estimatedTombstones) {
+		// The second call has only the first copy to delete. That takes few tombstones, so there is no third call.
 		return l.Checkpoint(ctx, record)
 	}
 	return nil
 }
 
-// tombstones returns a tombstone for every message that is not part of the last record. Only the
-// final tombstone names that record as the place for readers to start. If the final tombstone never
-// arrives, the next holder still reads the older messages, and can delete them.
+// isWorthRewriting reports whether to write a checkpoint a second time, after its tombstones. Readers start at the
+// checkpoint, so they must fetch all tombstones that follow it. A second copy lets readers skip the tombstones, but
+// costs a request and the checkpoint's bytes. For example, a checkpoint of 128 KB is written again if more than about
+// 2,000 tombstones follow it.
+func isWorthRewriting(checkpoint []byte, tombstones int) bool {
+	const tombstonesPerRequest = maxItems
+	sizeInTombstones := len(checkpoint) / messageOverhead // A tombstone has only a key and headers.
+	return tombstones > tombstonesPerRequest+sizeInTombstones
+}
+
+// tombstones returns a tombstone for every message that is not part of the record l.last. Only the
+// final tombstone tells readers to start at that record. So if the write stops halfway, the next
+// holder still reads the older messages, and can delete them.
 func (l *Log) tombstones() (list []message) {
 	lastRecordOffset := l.contents.end
 	for id, m := range l.contents.messages {
@@ -144,9 +150,10 @@ func (l *Log) retry(write func() error) error {
 
 // startEpoch starts a new epoch, whose first record will follow the given record.
 //
-// The epoch's number is a fencing token: the highest number in the topic plus the group's
-// generation. A later holder has read at least the same epochs and has a later generation, so its
-// number is higher.
+// The epoch's number must be higher than any that an earlier holder has used, even in a message that is still in
+// transit. So it is the highest number in the topic plus the group's generation, which grows with each new holder.
+// For example, the topic shows epoch 10, and a holder in generation 3 starts epoch 13. Its message is delayed, so the
+// next holder also sees only epoch 10. But that holder is in generation 5, so it starts epoch 15, which wins.
 func (l *Log) startEpoch(ctx context.Context, previous recordID) error {
 	if err := l.catchUp(ctx); err != nil {
 		return err

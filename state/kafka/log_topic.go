@@ -59,7 +59,9 @@ func (l *Log) prepareTopic(ctx context.Context) error {
 	if len(t.Partitions) == 1 {    // Otherwise readTopic fails.
 		configCheck.Go(func() error { return l.checkConfigs(ctx, s, *t) })
 	}
-	return cmp.Or(l.readTopic(ctx, t), configCheck.Wait())
+	readErr := l.readTopic(ctx, t)
+	configErr := configCheck.Wait()
+	return cmp.Or(readErr, configErr)
 }
 
 // checkGroupsWork returns an error if the cluster cannot host the lock's consumer group.
@@ -68,7 +70,7 @@ func (l *Log) checkGroupsWork(ctx context.Context) error {
 	if why == "" {
 		return nil
 	}
-	// A hosted cluster can have groups whatever its configs say. So fail only if Kafka really has no coordinator.
+	// On a hosted cluster, groups can work despite the broker's configs. So fail only if there really is no coordinator.
 	if _, err := l.client.findCoordinator(ctx, l.opts.Topic); errors.Is(err, kerr.CoordinatorNotAvailable) {
 		return fmt.Errorf("the journal's lock needs a consumer group\n"+
 			"%s To work without groups, remove the journal block", why)
@@ -288,14 +290,14 @@ func (l *Log) checkConfigs(ctx context.Context, s *state.Snapshot, t state.Topic
 // IsLogUnwritable reports whether a snapshot shows that the journal refuses writes. It checks the topic, and the
 // partition of __consumer_offsets that stores the lock.
 func IsLogUnwritable(s *state.Snapshot, topic string) bool {
+	lockGroup := topic // The lock's group has the same name as the journal's topic.
 	isUnwritable := func(t *state.Topic) bool {
 		if t == nil || len(t.Partitions) == 0 {
 			return false
 		}
 		minISR, _ := t.MinISR()
-		// The lock's group has the same name as the journal's topic. In __consumer_offsets, this finds the group's
-		// partition. In the journal's topic, it finds the only partition.
-		index := partitionOfGroup(topic, len(t.Partitions))
+		// The journal's topic has a single partition, so its index is always 0.
+		index := partitionOfGroup(lockGroup, len(t.Partitions))
 		return !s.Writable(&t.Partitions[index], minISR)
 	}
 	return isUnwritable(s.Topic(topic)) || isUnwritable(s.Topic("__consumer_offsets"))

@@ -50,8 +50,8 @@ func (c *Client) logDirsOf(
 ) (out state.BrokerLogDirs, err error) {
 	out.Broker = id
 	if !c.Supports(state.DescribeLogDirsAPI) {
-		// The DescribeLogDirs request below will fail with UnsupportedVersion, without being sent. Callers take that
-		// error as proof that the broker is running. So check first that the broker answers.
+		// Check that the broker is running. Callers take UnsupportedVersion as proof of that, but the request below
+		// will fail with this error without being sent.
 		if _, err := c.metadata(ctx, id, []string{}); err != nil {
 			return out, err
 		}

@@ -95,7 +95,10 @@ func (c *Client) withMoves(
 		var after []state.OngoingReassignment
 		if state.CauseOf(movesErr) != state.CauseTimeout { // If listing the moves has timed out, do not try again.
 			after, movesErr = c.movesIfOffered(ctx)
-			movesErr = cmp.Or(c.checkZooKeeper(ctx, s.Topics), movesErr)
+			// A controller that has lost ZooKeeper may still list moves, so its answer does not prove that it works.
+			if zooKeeperErr := c.checkZooKeeper(ctx, s.Topics); zooKeeperErr != nil {
+				movesErr = zooKeeperErr
+			}
 		}
 		if movesErr != nil {
 			s.Unread = append(s.Unread, state.NewUnread(state.PartReassignments, "", movesErr))
@@ -105,7 +108,7 @@ func (c *Client) withMoves(
 		}
 		// If listing the moves has failed, after can be empty, and every move would seem to have ended.
 		canUpdate := updateEnded != nil && movesErr == nil
-		if ended := endedUnseen(s, before, after); len(ended) > 0 && canUpdate {
+		if ended := endedButStillShown(s, before, after); len(ended) > 0 && canUpdate {
 			updateEnded(ctx, s, ended)
 		}
 		consistent := addMoves(s, before, after)

@@ -61,14 +61,15 @@ func (c *Client) movesIfOffered(ctx context.Context) ([]state.OngoingReassignmen
 	return c.Reassignments(ctx)
 }
 
-// addMoves adds the moves in flight to a snapshot. The other two arguments are the controller's
-// lists of moves from before and after the snapshot's metadata was read. The controller is ahead of
+// addMoves adds the moves in flight to a snapshot. The controller listed its moves twice:
+// before and after the snapshot's metadata was read. The controller is ahead of
 // the brokers, so its replica lists replace those of the metadata. addMoves reports whether the
 // metadata was consistent with the two lists.
 func addMoves(s *state.Snapshot, before, after []state.OngoingReassignment) bool {
 	consistent := true
-	// RefreshMetadata can share a topic's partitions with the previous snapshot, so clone them before changing them.
-	// It never shares those of a topic that has a move in the earlier list.
+	// After RefreshMetadata, s can share a topic's partitions with the previous snapshot. Shared partitions must be
+	// cloned before they are changed. ownsPartitions has the topics that need no clone. It starts with the topics
+	// that were already moving, because RefreshMetadata never shares their partitions.
 	movingBefore := lists.Map(before, func(m state.OngoingReassignment) string { return m.Topic })
 	ownsPartitions := lists.Set(movingBefore)
 	for _, m := range after {
@@ -90,12 +91,13 @@ func addMoves(s *state.Snapshot, before, after []state.OngoingReassignment) bool
 			consistent = false
 		}
 	}
-	return consistent && len(endedUnseen(s, before, after)) == 0
+	return consistent && len(endedButStillShown(s, before, after)) == 0
 }
 
-// endedUnseen returns the moves that ended between two listings, but for which the snapshot still shows both the old
-// and the new replicas. Such a partition would seem to have a higher replication factor.
-func endedUnseen(s *state.Snapshot, before, after []state.OngoingReassignment) []state.OngoingReassignment {
+// endedButStillShown returns the moves that ended between two listings, but whose old and new replicas are both still
+// in the snapshot. For example, a move from [1 2] to [1 3] is still shown as [1 3 2]. The partition would then seem
+// to have a replication factor of 3.
+func endedButStillShown(s *state.Snapshot, before, after []state.OngoingReassignment) []state.OngoingReassignment {
 	partitionOf := func(m state.OngoingReassignment) state.TopicPartition { return m.TopicPartition }
 	isStillMoving := lists.Set(lists.Map(after, partitionOf))
 	return lists.Filter(before, func(m state.OngoingReassignment) bool {

@@ -54,10 +54,11 @@ func (c *Client) partitionOffsets(
 		if err == nil {
 			latest, err = c.listOffsets(ctx, ofLeader, consumerReplica, latestOffset)
 		}
-		// A new replica first asks for offset 0. It skips the tiered records only if that offset is
-		// no longer on the leader's disk. For a tiered partition, earliest has the first offset on that disk.
+		// Find the partitions whose new replicas would skip the tiered records, and ask where their copies would start.
+		// A new replica first fetches offset 0, and skips only if the leader's disk no longer has that offset.
 		skipping := lists.Filter(ofLeader, func(q state.OffsetQuery) bool {
-			return q.Tiered && q.SkipsTiered && earliest[q.TopicPartition] > 0
+			firstOnDisk := earliest[q.TopicPartition] // For a tiered query, listOffsets returns the first local offset.
+			return q.Tiered && q.SkipsTiered && firstOnDisk > 0
 		})
 		// If this request fails, CopyFrom stays 0, and a copy counts with its full size.
 		copyFrom, _ := c.listOffsets(ctx, skipping, consumerReplica, pendingUploadOffset)
@@ -210,7 +211,7 @@ func queriesOf(leader state.BrokerID, partitions []state.TopicPartition) (querie
 
 // listOffsets returns the offsets that one leader reports for a special timestamp. It returns an
 // error only if the leader reports none. All queries must have the same leader, and be sorted by
-// topic. For a tiered query, earliestOffset stands for earliestLocalOffset.
+// topic. For a tiered query, it asks for earliestLocalOffset instead of earliestOffset.
 func (c *Client) listOffsets(
 	ctx context.Context, queries []state.OffsetQuery, replica int32, timestamp int64,
 ) (map[state.TopicPartition]int64, error) {
@@ -238,8 +239,8 @@ func (c *Client) listOffsets(
 // offsetAnswers holds the answers to a ListOffsets request for the partitions without an error.
 type offsetAnswers map[state.TopicPartition]*kmsg.ListOffsetsResponseTopicPartition
 
-// requestOffsets sends one ListOffsets request. It returns the answers that have no error, and the
-// first error of any other partition.
+// requestOffsets sends one ListOffsets request. It returns the answers for the partitions that
+// succeeded, together with the error of the first partition that failed.
 func (c *Client) requestOffsets(
 	ctx context.Context, queries []state.OffsetQuery, replica int32, timestamp func(state.OffsetQuery) int64,
 ) (offsetAnswers, error) {

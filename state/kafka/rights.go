@@ -55,10 +55,11 @@ func (c *Client) MissingRights(ctx context.Context, needed []state.Right) ([]sta
 // rightToReport returns the right to report as missing when Kafka shows a right as denied. Usually they are the same.
 //
 // But if the client lacks Describe on the cluster, Kafka shows all cluster rights as denied, as seen on Kafka 4.4.
-// Then only Describe is certainly missing, so the result is Describe.
+// The client may still have some of them, such as AlterConfigs, so the result is Describe.
 func rightToReport(denied state.Right, onCluster *operationSet) state.Right {
 	if denied.Operation == state.OpAlter {
-		return denied // Alter implies Describe, so a client that had Alter would be shown its rights.
+		// Alter is really missing in either case: it implies Describe, so a client without Describe cannot have it.
+		return denied
 	}
 	isClusterRight := denied.Topic == ""
 	hidesClusterRights := onCluster != nil && *onCluster == 0
@@ -87,8 +88,8 @@ func topicsToCheck(needed []state.Right, onCluster *operationSet) (existing, cre
 
 // deniedCreations reports for each topic whether the client lacks the right to create it. Metadata
 // reports no rights for a topic that does not exist, so deniedCreations asks the brokers to
-// validate the creation. It deliberately asks for an invalid number of partitions. Kafka checks the
-// right first, and would charge a valid request to the quota for new partitions.
+// validate the creation. A valid request would count against the quota for new partitions, so it
+// asks for an invalid number of partitions. That works because Kafka checks the right first.
 func (c *Client) deniedCreations(ctx context.Context, names []string) (map[string]bool, error) {
 	const invalidCount = -2 // -1 would be valid: it stands for the brokers' default.
 	trial := lists.Map(names, func(name string) state.NewTopic {

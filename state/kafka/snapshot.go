@@ -174,12 +174,12 @@ func (c *Client) addLogDirs(ctx context.Context, s *state.Snapshot, isPartial bo
 	unread := unreadable(state.PartLogDirs, brokerResources(s.Brokers), errs)
 	// Log dirs reveal hidden topics only if brokers have answered, and were asked about all partitions.
 	// Otherwise, unreadTopicList tests whether the client has the right to describe every topic.
-	noneAnswered := lists.All(answers, func(a state.BrokerLogDirs) bool { return a.Dirs == nil })
+	anyAnswered := slices.ContainsFunc(answers, func(a state.BrokerLogDirs) bool { return a.Dirs != nil })
 	askedAboutAll := len(only) == 0
-	if !askedAboutAll || noneAnswered {
-		return append(unread, c.unreadTopicList(ctx)...)
+	if anyAnswered && askedAboutAll {
+		return append(unread, c.hiddenTopics(ctx, s, onlyOnDisk)...)
 	}
-	return append(unread, c.hiddenTopics(ctx, s, onlyOnDisk)...)
+	return append(unread, c.unreadTopicList(ctx)...)
 }
 
 func partitionsOf(s *state.Snapshot) (list []state.TopicPartition) {

@@ -33,8 +33,8 @@ func (c *Client) brokerTimeoutMillis() int32 {
 	return int32((c.writeTimeout() - 5*time.Second) / time.Millisecond)
 }
 
-// write sends one request to a broker, or to the controller for anyBroker. It retries if the
-// request is known to have changed nothing. Without a response it returns an *UncertainError.
+// write sends one request to a broker, or to the controller if broker is anyBroker. It retries if the request is
+// known to have changed nothing. If the request may have arrived but gets no response, the error is an *UncertainError.
 func (c *Client) write(ctx context.Context, broker state.BrokerID, send func(requester) error) error {
 	return retryOn(ctx, []error{kerr.NotController}, func(isRetry bool) error {
 		controllerOnly := isRetry // A broker has answered NotController instead of forwarding the write.
@@ -130,7 +130,7 @@ type batchWriter[Item any, Key comparable] struct {
 	send func(ctx context.Context, to requester, batch []Item) (map[Key]error, error)
 }
 
-// write sends items to a broker, or to the controller for anyBroker. If a whole request fails,
+// write sends items to a broker, or to the controller if broker is anyBroker. If a whole request fails,
 // it sends no more, and all remaining items get that error. It returns the result of each item, and the error
 // of the failed request.
 func (w batchWriter[Item, Key]) write(

@@ -130,7 +130,7 @@ func ACLOf(w kmsg.CreateACLsRequestCreation) state.ACL {
 func createACLs(c *call, req *kmsg.CreateACLsRequest, resp *kmsg.CreateACLsResponse) {
 	c.saveCatalog()
 	for i, w := range req.Creations {
-		// The lowest values of these enums are UNKNOWN, ANY and, for patterns, MATCH. An ACL cannot have them.
+		// An ACL cannot have the values UNKNOWN, ANY or MATCH. They come first in their enums, so <= finds them.
 		hasInvalidEnum := w.ResourceType <= kmsg.ACLResourceTypeAny || w.Operation <= kmsg.ACLOperationAny ||
 			w.PermissionType <= kmsg.ACLPermissionTypeAny || w.ResourcePatternType <= kmsg.ACLResourcePatternTypeMatch
 		err := c.aclError()

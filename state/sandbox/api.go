@@ -104,7 +104,8 @@ func servedVersions() (list []kmsg.ApiVersionsResponseApiKey) {
 func apiVersions(c *call, _ *kmsg.ApiVersionsRequest, resp *kmsg.ApiVersionsResponse) {
 	for _, versions := range servedVersions() {
 		if versions.ApiKey == kmsg.Produce.Int16() && !c.Snapshot.CapsMinISR() {
-			// Look like Kafka 3.6 to clients. Later versions cap the min ISR at the number of replicas.
+			// Since 3.7, Kafka caps the min ISR at the number of replicas. ballast detects such a cluster by its support
+			// for Produce version 10. This cluster has no cap, so it offers only version 9, as Kafka 3.6 does.
 			versions.MaxVersion = 9
 		}
 		if !c.sandbox.isUnsupported(versions.ApiKey) {

@@ -10,7 +10,7 @@ import (
 )
 
 // This file decides how fast each replica that is out of sync copies from its leader, given the
-// brokers' network links and the replication throttles.
+// brokers' network links and the replication throttles. One such transfer is called a copy.
 
 // limit is a bandwidth that several copies share. A copy is subject to the network links of both
 // the sending and the receiving broker, and to each replication throttle that lists the replica. If
@@ -39,7 +39,7 @@ func (c *cluster) allocateBandwidth() {
 	var waiting []*follower
 	for _, f := range c.lagging {
 		// f.rate is the replica's net growth: what it copies, minus what retention deletes (the turnover).
-		// grantBandwidth adds the first part later.
+		// Start with the deletions. grantBandwidth adds what the replica copies.
 		f.rate = -f.p.turnover
 		if !f.caughtUp && c.canCopy(f) {
 			f.limits = c.limitsOf(f)

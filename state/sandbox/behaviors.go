@@ -85,8 +85,8 @@ func (s *Sandbox) disableRequests() {
 	for _, api := range []state.API{state.DescribeLogDirsAPI, state.DescribeQuorumAPI} {
 		withhold(api, c.behaves(LackLogDirs), c.behaves(DenyLogDirs))
 	}
-	const neverDenied = false
-	withhold(state.AlterLogDirsAPI, c.Snapshot.FixedLogDirs, neverDenied)
+	const denies = false // No behavior denies this request.
+	withhold(state.AlterLogDirsAPI, c.Snapshot.FixedLogDirs, denies)
 }
 
 var errNoAssignments = refuse(kerr.InvalidRequest, "Manual partition assignment is not supported.")
@@ -149,7 +149,7 @@ func (c *cluster) refusesConfig(key string, value *string) bool {
 
 // listedReplicas returns the replicas of a partition as the cluster lists them in its responses.
 func (c *cluster) listedReplicas(p *partition, replicas []int32) []int32 {
-	// A broker that lags can pass an older list of replicas. p.removing applies only to the current list, p.replicas.
+	// If the broker lags, replicas can be an older list. It stays as it is, since p.removing belongs to the current one.
 	if c.behaves(ListTargets) && len(p.removing) > 0 && slices.Equal(replicas, p.replicas) {
 		return without(replicas, p.removing)
 	}

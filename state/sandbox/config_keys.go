@@ -89,12 +89,13 @@ func valueProblem(k *state.TopicConfig, value string) string {
 	if k.Type == state.TypeList {
 		words = splitList(value)
 	}
-	if valid.Words != nil && slices.ContainsFunc(words, func(w string) bool { return !slices.Contains(valid.Words, w) }) {
+	isUnknownWord := func(w string) bool { return !slices.Contains(valid.Words, w) }
+	if valid.Words != nil && slices.ContainsFunc(words, isUnknownWord) {
 		return "String must be one of: " + strings.Join(valid.Words, ", ")
 	}
 	hasRange := valid.Min != valid.Max
-	isValidOutsideRange := value == valid.Also
-	if !hasRange || isValidOutsideRange {
+	isExemptFromRange := value == valid.Also
+	if !hasRange || isExemptFromRange {
 		return ""
 	}
 	n, _ := strconv.ParseFloat(strings.TrimSpace(value), 64)
@@ -244,16 +245,16 @@ func (c *cluster) topicValue(t *topic, key string, b *broker) (string, kmsg.Conf
 func (c *cluster) checkCombination(t *topic, changes map[string]*string) error {
 	valueAfter := func(key string) (_ string, known bool) {
 		value, changed := changes[key]
-		isDeleted := changed && value == nil
-		if value != nil {
-			return *value, true
+		switch {
+		case !changed:
+			current, _ := c.topicValue(t, key, nil)
+			return current, true
+		case value == nil:
+			withoutOverrides := &topic{}
+			inherited, _ := c.topicValue(withoutOverrides, key, nil)
+			return inherited, true
 		}
-		source := t
-		if isDeleted {
-			source = &topic{} // A topic without overrides gives the inherited value.
-		}
-		effective, _ := c.topicValue(source, key, nil)
-		return effective, true
+		return *value, true
 	}
 	wasTiered := strings.EqualFold(t.overrides[state.RemoteStorage], "true")
 	if conflicts := state.ConfigConflicts(valueAfter, wasTiered); len(conflicts) > 0 {

@@ -108,7 +108,8 @@ func (c *call) topicEntries(t *topic, keys []string) []configEntry {
 // lists keys that it does not know, but hides their values.
 func (c *call) brokerEntries(keys []string) (out []configEntry) {
 	if keys == nil {
-		keys = slices.AppendSeq(slices.Collect(maps.Keys(inheritedBy)), maps.Keys(brokerConfigs))
+		keys = slices.Collect(maps.Keys(inheritedBy))
+		keys = slices.AppendSeq(keys, maps.Keys(brokerConfigs))
 		for _, values := range []map[string]string{c.broker.dynamic, c.defaults, c.broker.static, c.cluster.static} {
 			keys = slices.AppendSeq(keys, maps.Keys(values))
 		}
@@ -219,17 +220,18 @@ func (c *call) alter(r *kmsg.IncrementalAlterConfigsRequestResource, validateOnl
 }
 
 // checkedValue returns the value of a config after a change, or nil if it is deleted. t is nil
-// if the resource is not a topic. The argument before is the resource's current override, or "".
+// if the resource is not a topic. The argument override is the value now set on the resource, or "".
 func (c *call) checkedValue(
-	r *kmsg.IncrementalAlterConfigsRequestResource, t *topic, change configChange, before string,
+	r *kmsg.IncrementalAlterConfigsRequestResource, t *topic, change configChange, override string,
 ) (*string, error) {
-	kind := typeOf(change.Name)
+	// APPEND and SUBTRACT need the config's type, and a list to start from. A broker config starts from its override.
+	// A topic config starts from its effective value, even if that is inherited.
+	kind, base := typeOf(change.Name), override
 	if k := topicConfigs[change.Name]; t != nil && k != nil {
 		kind = k.Type
-		// For a topic, APPEND and SUBTRACT start from the effective list, even if that is inherited.
-		before, _ = c.topicValue(t, change.Name, nil)
+		base, _ = c.topicValue(t, change.Name, nil)
 	}
-	value, err := altered(change, before, kind)
+	value, err := altered(change, base, kind)
 	switch {
 	case err != nil:
 		return nil, err

@@ -25,7 +25,7 @@ type simulatedGroup struct {
 	sharedTopics []string
 }
 
-// maxSimulated limits how many groups the sandbox generates for a partition's read rate, and the members per group.
+// maxSimulated limits two numbers: the groups that lagsOf generates for a partition, and the members of a group.
 const maxSimulated = 100
 
 // loadGroups creates the groups of the snapshot.
@@ -51,8 +51,9 @@ func (s *Sandbox) loadGroups() {
 	}
 }
 
-// lagsOf returns how many records each group of a partition is behind. If the snapshot has only rates, a partition
-// that is read three times as fast as it is written gets three groups.
+// lagsOf returns how many records each group of a partition is behind. If the snapshot has no committed offsets
+// for the partition, lagsOf generates groups without lag from its rates. For example, a partition that is read three
+// times as fast as it is written gets three groups.
 func lagsOf(p *state.Partition) map[string]int64 {
 	lags := map[string]int64{}
 	switch {
@@ -176,10 +177,10 @@ func describeShareGroupOffsets(
 			continue
 		}
 		c.catchUp(g)
-		read := slices.SortedFunc(maps.Keys(g.offsets), state.TopicPartition.Compare)
+		partitions := slices.SortedFunc(maps.Keys(g.offsets), state.TopicPartition.Compare)
 		for _, name := range g.sharedTopics {
 			topic := kmsg.DescribeShareGroupOffsetsResponseGroupTopic{Topic: name}
-			for _, tp := range lists.Filter(read, func(tp state.TopicPartition) bool { return tp.Topic == name }) {
+			for _, tp := range lists.Filter(partitions, func(tp state.TopicPartition) bool { return tp.Topic == name }) {
 				item := kmsg.NewDescribeShareGroupOffsetsResponseGroupTopicPartition()
 				item.Partition, item.StartOffset = tp.Partition, g.offsets[tp].offset
 				topic.Partitions = append(topic.Partitions, item)

@@ -41,7 +41,7 @@ func (s *Sandbox) endProcess(id state.BrokerID, notifyController func(*cluster, 
 	notifyController(c, b)
 	b.running = false
 	b.changedAt = c.now
-	b.joinAt = noEvent // A broker that has just restarted must not be unfenced any more.
+	b.joinAt = noEvent // If the broker has just restarted, this cancels its pending unfencing.
 	c.ratesStale = true
 	b.listener.Close()
 	b.disconnect()
@@ -68,7 +68,7 @@ func (s *Sandbox) RestartBroker(id state.BrokerID) error {
 	if err != nil {
 		return fmt.Errorf("broker %d: %w", id, err)
 	}
-	clear(b.chosenDirs) // The new process forgets the log dirs that were chosen for replicas it does not have yet.
+	clear(b.chosenDirs) // The new process forgets the log dirs that AlterReplicaLogDirs chose in advance.
 	c.reportDisturbance(Disturbance{Liveness: true})
 	c.fence(b) // A killed broker's session may not have expired yet. The broker stays fenced until joinAt.
 	b.running = true

@@ -135,8 +135,8 @@ type configDelay struct {
 // hiddenKey names one config of one resource.
 type hiddenKey struct {
 	kind kmsg.ConfigResourceType
-	name string
-	key  string
+	name string // the resource, such as a topic's name
+	key  string // the config, such as retention.ms
 }
 
 // hiddenConfig is a config whose new value DescribeConfigs does not show yet.

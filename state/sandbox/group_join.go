@@ -58,7 +58,7 @@ func joinGroup(c *call, req *kmsg.JoinGroupRequest, resp *kmsg.JoinGroupResponse
 	if code != 0 {
 		return
 	}
-	// As in Kafka, only a follower with unchanged protocols can rejoin a stable group without a rebalance.
+	// As in Kafka, a join rebalances a stable group only if the member is the leader, is new, or has changed protocols.
 	needsRebalance := g.state != groupStable || m.id == g.leader || !m.hasProtocols(req.Protocols)
 	if needsRebalance {
 		m.protocols = req.Protocols
@@ -101,7 +101,8 @@ func (m *member) hasProtocols(protocols []kmsg.JoinGroupRequestProtocol) bool {
 }
 
 // joiningMember returns the member that sent a JoinGroup request, or adds a new one if the request
-// has no member id. It also returns Kafka's error code.
+// has no member id. It also returns Kafka's error code. With MEMBER_ID_REQUIRED, it still returns
+// the new member, because the response must carry the new id.
 func (c *call) joiningMember(g *group, req *kmsg.JoinGroupRequest) (*member, int16) {
 	others := slices.DeleteFunc(g.active(), func(m *member) bool { return m.id == req.MemberID })
 	sharesProtocol := slices.ContainsFunc(req.Protocols, func(p kmsg.JoinGroupRequestProtocol) bool {

@@ -126,7 +126,7 @@ func (g *group) newID(client string) string {
 }
 
 // advance removes members whose session has expired, or that have missed a rebalance. Once all
-// others have joined, it starts the next generation.
+// remaining members have joined the rebalance, it starts the next generation.
 func (g *group) advance(now time.Time) {
 	isPastDeadline := g.state == groupPreparing && now.After(g.rebalanceDeadline)
 	g.leave(func(m *member) bool {
@@ -134,26 +134,26 @@ func (g *group) advance(now time.Time) {
 		missedRebalance := isPastDeadline && !m.joined && !m.pending
 		return sessionExpired || missedRebalance
 	})
-	all := g.active()
-	allHaveJoined := lists.All(all, func(m *member) bool { return m.joined })
+	active := g.active()
+	allHaveJoined := lists.All(active, func(m *member) bool { return m.joined })
 	if g.state != groupPreparing || !allHaveJoined {
 		return
 	}
 	g.generation++
 	g.state = groupCompleting
-	g.protocol = selectProtocol(all)
+	g.protocol = selectProtocol(active)
 	if g.member(g.leader) == nil {
-		g.leader = all[0].id
+		g.leader = active[0].id
 	}
-	for _, m := range all {
+	for _, m := range active {
 		m.lastSeen = now
 	}
 }
 
-// leave removes the members for which the given function returns true, and starts a rebalance for
+// leave removes the members for which mustLeave returns true, and starts a rebalance for
 // the others. It reports whether it removed any.
-func (g *group) leave(who func(*member) bool) bool {
-	leaving := lists.Filter(g.members, who)
+func (g *group) leave(mustLeave func(*member) bool) bool {
+	leaving := lists.Filter(g.members, mustLeave)
 	g.members = slices.DeleteFunc(g.members, func(m *member) bool { return slices.Contains(leaving, m) })
 	// A pending member has no assignment, so its leaving needs no rebalance.
 	if slices.ContainsFunc(leaving, func(m *member) bool { return !m.pending }) {

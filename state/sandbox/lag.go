@@ -34,7 +34,7 @@ func (c *cluster) longestLag() (longest time.Duration) {
 	return longest
 }
 
-// history has the earlier states of something, oldest first.
+// history has the earlier states of a partition or of the catalog, oldest first.
 type history[T any] []pastState[T]
 
 type pastState[T any] struct {
@@ -47,7 +47,7 @@ func (h *history[T]) save(c *cluster, present func() T) {
 	if c.longestLag() == 0 {
 		return
 	}
-	stillShown := h.after(c.now.Add(-c.longestLag()))
+	stillShown := h.replacedAfter(c.now.Add(-c.longestLag()))
 	// If several changes happen at the same moment, only the state before the first one is ever shown.
 	isSavedForNow := len(stillShown) > 0 && stillShown[len(stillShown)-1].replacedAt.Equal(c.now)
 	if !isSavedForNow {
@@ -56,9 +56,9 @@ func (h *history[T]) save(c *cluster, present func() T) {
 	*h = stillShown
 }
 
-// after returns the states that were replaced after a moment. The first of them was valid at that moment. An empty
-// result means that nothing has changed since.
-func (h history[T]) after(moment time.Time) history[T] {
+// replacedAfter returns the states that were replaced after a moment. The first of them was valid at that moment. An
+// empty result means that nothing has changed since.
+func (h history[T]) replacedAfter(moment time.Time) history[T] {
 	for len(h) > 0 && !h[0].replacedAt.After(moment) {
 		h = h[1:]
 	}
@@ -80,7 +80,7 @@ func (c *cluster) saveMetadata(p *partition) { p.past.save(c, p.metadata) }
 
 // laggingMetadata returns a partition as a broker with the given delay shows it.
 func (c *cluster) laggingMetadata(p *partition, lag time.Duration) partitionMetadata {
-	if past := p.past.after(c.now.Add(-lag)); len(past) > 0 {
+	if past := p.past.replacedAfter(c.now.Add(-lag)); len(past) > 0 {
 		return past[0].state
 	}
 	return p.metadata()
@@ -128,7 +128,7 @@ func (c *cluster) copyCatalog() catalog {
 // asShown returns the call as its broker sees the cluster. If the broker lags, the result is a copy with an earlier
 // catalog, so it is only for reading.
 func (c *call) asShown() *call {
-	past := c.past.after(c.now.Add(-c.broker.lag))
+	past := c.past.replacedAfter(c.now.Add(-c.broker.lag))
 	if len(past) == 0 {
 		return c
 	}

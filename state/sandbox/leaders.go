@@ -92,7 +92,7 @@ func (c *cluster) leaveISR(p *partition, id int32) {
 	}
 	c.saveMetadata(p)
 	// Add the replica to the ELR in any case. trimELR empties the ELR again if the ISR is still large enough.
-	otherELR := without(p.elr, []int32{id})
+	otherELR := without(p.elr, []int32{id}) // The replica must not be listed twice.
 	p.elr = with(otherELR, id)
 	p.isr = without(p.isr, []int32{id})
 	c.trimELR(p)

@@ -70,24 +70,23 @@ func (c *cluster) resetLinks() {
 }
 
 // linkDelay returns how long a write takes over the broker's link. Until the link is full, the
-// delay grows like the wait in an M/M/1 queue. The fuller of the two directions decides, because a
-// fetch needs both.
+// delay grows like the wait in an M/M/1 queue. From then on it grows linearly: a load of 1.5 adds
+// 1.5 times fullDelay. The fuller of the two directions decides, because a fetch needs both.
 func (b *broker) linkDelay() time.Duration {
 	load := max(b.sending.clients+b.sending.copies, b.receiving.clients+b.receiving.copies) / b.link
-	// On a full link, the wait grows in proportion to the load, up to maxReplicaLag.
-	const maxLoad = float64(maxReplicaLag / fullDelay)
-	queue := float64(fullDelay) * min(load, maxLoad)
+	const maxLoad = float64(maxReplicaLag / fullDelay) // At this load, linearWait reaches maxReplicaLag.
+	linearWait := float64(fullDelay) * min(load, maxLoad)
 	if load < 1 {
-		// The M/M/1 wait grows without bound near full load, so the proportional wait caps it.
+		// mm1Wait grows without bound near full load, so linearWait caps it.
 		mm1Wait := float64(halfFullDelay) * load / (1 - load)
-		queue = min(queue, mm1Wait)
+		return idleDelay + time.Duration(min(linearWait, mm1Wait))
 	}
-	return idleDelay + time.Duration(queue)
+	return idleDelay + time.Duration(linearWait)
 }
 
-// WideLink returns a link speed at which no link comes close to being full while each broker copies
-// at copyRate, even if moves triple the traffic of the busiest broker. The result and copyRate are
-// in bytes per second. The result is a multiple of 10 Gbit/s.
+// WideLink returns a link speed that keeps every link at most half full. It allows for copies at
+// copyRate, and for moves that triple the client traffic of the busiest broker. The result and
+// copyRate are in bytes per second. The result is a multiple of 10 Gbit/s.
 func (s *Sandbox) WideLink(copyRate int64) int64 {
 	c, unlock := s.lock()
 	defer unlock()

@@ -153,17 +153,20 @@ func sizeOr(s state.Size, unknown int64) int64 {
 // snapshot shows no min.insync.replicas, it sets a cluster-wide default of 1, as a new cluster of
 // Kafka 4.3 has.
 func (c *cluster) loadInherited(s *state.Snapshot) {
-	minISR, hasMinISR := state.NewInheritance(s).Inherited(state.MinISRConfig)
+	minISR, isMinISRKnown := state.NewInheritance(s).Inherited(state.MinISRConfig)
 	if minISR.Source == state.SourceStatic {
 		c.static[state.MinISRConfig] = minISR.Value
 	}
+	aTopicShowsMinISR := false
 	for i := range s.Topics {
 		for key, v := range s.Topics[i].Config {
 			k := topicConfigs[key]
 			if k == nil || k.Broker == "" {
 				continue
 			}
-			hasMinISR = hasMinISR || key == state.MinISRConfig
+			if key == state.MinISRConfig {
+				aTopicShowsMinISR = true
+			}
 			// Another release of Kafka can have another default, which the sandbox shows as a static config.
 			hasOtherDefault := v.Source == state.SourceDefault && v.Value != k.Default
 			switch {
@@ -174,7 +177,8 @@ func (c *cluster) loadInherited(s *state.Snapshot) {
 			}
 		}
 	}
-	if _, ok := c.defaults[state.MinISRConfig]; !ok && !hasMinISR {
+	_, hasClusterDefault := c.defaults[state.MinISRConfig]
+	if !hasClusterDefault && !isMinISRKnown && !aTopicShowsMinISR {
 		c.defaults[state.MinISRConfig] = "1"
 	}
 }
@@ -258,13 +262,14 @@ func (p *partition) loadOffsets(from *state.Partition, fromTopic *state.Topic) {
 		l.start = o.Earliest
 		l.remote = o.Earliest - fromTopic.StartOf(from) // These records are only in tiered storage.
 		records := o.Latest - o.Earliest
-		if hasEnoughRecords := records > p.size/maxRecordSize; hasEnoughRecords {
+		hasEnoughRecords := records > p.size/maxRecordSize
+		if hasEnoughRecords {
 			l.end = o.Latest
 			l.recordSize = p.size / records
 			return
 		}
 	} else if p.skipped > 0 {
-		// A new replica skips tiered records only if the leader's disk no longer has offset 0, so start after it.
+		// A new replica skips tiered records only if the leader's disk no longer has offset 0.
 		l.start = 1
 	}
 	l.end = l.start
@@ -282,8 +287,10 @@ func (c *cluster) loadFollowers(p *partition, copied map[state.BrokerID]int64) {
 		// The follower existed before the snapshot, so it appears and copies without the usual delays.
 		f.visibleAt = time.Time{}
 		f.startAt = time.Time{}
-		if bytes, shown := copied[state.BrokerID(f.broker)]; shown || slices.Contains(p.adding, f.broker) {
+		if bytes, shown := copied[state.BrokerID(f.broker)]; shown {
 			f.bytes = float64(min(bytes, p.size))
+		} else if slices.Contains(p.adding, f.broker) {
+			f.bytes = 0
 		}
 	}
 	p.skipTiered()

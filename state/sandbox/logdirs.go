@@ -43,7 +43,7 @@ func (c *call) replicasIn(
 	for _, t := range wanted {
 		asked[t.Topic] = append(asked[t.Topic], t.Partitions...)
 	}
-	for _, p := range d.withFutures() {
+	for _, p := range d.replicasAndFutures() {
 		if wanted != nil && !slices.Contains(asked[p.topic.name], p.id) {
 			continue
 		}
@@ -61,8 +61,8 @@ func (c *call) replicasIn(
 	return out
 }
 
-// withFutures returns the partitions that have a replica or a future replica here, by topic and id.
-func (d *logDir) withFutures() []*partition {
+// replicasAndFutures returns the partitions that have a replica or a future replica here, by topic and id.
+func (d *logDir) replicasAndFutures() []*partition {
 	if len(d.broker.futures) == 0 {
 		return d.replicas
 	}
@@ -102,13 +102,13 @@ func alterLogDirs(c *call, req *kmsg.AlterReplicaLogDirsRequest, resp *kmsg.Alte
 	answerLogDirs(req, resp, c.alterLogDir)
 }
 
-// answerLogDirs fills the response to AlterReplicaLogDirs with the error code that the given
-// function returns for each item. The request groups the items by log directory, and the response
+// answerLogDirs fills the response to AlterReplicaLogDirs with the error code that codeFor
+// returns for each item. The request groups the items by log directory, and the response
 // by topic.
 func answerLogDirs(
 	req *kmsg.AlterReplicaLogDirsRequest,
 	resp *kmsg.AlterReplicaLogDirsResponse,
-	code func(state.TopicPartition, string) int16,
+	codeFor func(tp state.TopicPartition, dir string) int16,
 ) {
 	resp.Topics = nil
 	for _, dir := range req.Dirs {
@@ -118,7 +118,7 @@ func answerLogDirs(
 				tp := state.TopicPartition{Topic: t.Topic, Partition: id}
 				out.Partitions = append(out.Partitions, kmsg.AlterReplicaLogDirsResponseTopicPartition{
 					Partition: id,
-					ErrorCode: code(tp, dir.Dir),
+					ErrorCode: codeFor(tp, dir.Dir),
 				})
 			}
 			resp.Topics = append(resp.Topics, out)

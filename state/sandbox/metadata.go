@@ -20,7 +20,8 @@ func metadata(c *call, req *kmsg.MetadataRequest, resp *kmsg.MetadataResponse) {
 	if old := c.broker.outdated; old != nil {
 		old.answerTo(all, resp)
 		c.lastFault = c.now
-		// Count down the outdated answers. Without a limit, the count is negative from now on and never reaches 0.
+		// The broker reconnects after its last outdated answer. If CutOff set no limit, old.left starts at 0. It then
+		// counts -1, -2 and so on, and the broker stays cut off.
 		old.left--
 		if old.left == 0 {
 			c.broker.outdated = nil
@@ -217,7 +218,7 @@ func describeQuorum(c *call, _ *kmsg.DescribeQuorumRequest, resp *kmsg.DescribeQ
 	if len(voters) == 0 {
 		voters = []int32{separateController}
 	}
-	member := func(id int32) kmsg.DescribeQuorumResponseTopicPartitionReplicaState {
+	replicaState := func(id int32) kmsg.DescribeQuorumResponseTopicPartitionReplicaState {
 		const never = -1
 		node := state.BrokerID(id)
 		isDedicatedController := c.Snapshot.Broker(node) == nil
@@ -242,11 +243,11 @@ func describeQuorum(c *call, _ *kmsg.DescribeQuorumRequest, resp *kmsg.DescribeQ
 			item.LeaderID = voters[0]
 			item.LeaderEpoch = 1
 			for _, id := range voters {
-				item.CurrentVoters = append(item.CurrentVoters, member(id))
+				item.CurrentVoters = append(item.CurrentVoters, replicaState(id))
 			}
 			for _, b := range c.live() {
 				if !slices.Contains(voters, b.id) {
-					item.Observers = append(item.Observers, member(b.id))
+					item.Observers = append(item.Observers, replicaState(b.id))
 				}
 			}
 		}

@@ -341,6 +341,6 @@ func (c *cluster) grow(p *partition, bytes int64) {
 	p.size += bytes
 }
 
-// isUnregistered reports whether the controller does not know the broker. That is so if the snapshot has
-// the broker as unregistered, and it is fenced now. While it is up, it counts as registered.
+// isUnregistered reports whether the controller does not know the broker. A broker that is unregistered in the
+// snapshot counts as registered while it is not fenced.
 func (b *broker) isUnregistered() bool { return b.unregistered && b.fenced }

@@ -8,12 +8,13 @@ import (
 // This file advances the cluster through time. It computes when the next event is due, copies bytes
 // at constant rates until then, and carries out the event.
 
-// These are the times that Kafka takes to restart a broker, to add a replica to the ISR once it has
-// caught up, and to show a new replica in DescribeLogDirs.
 const (
+	// restartTime is how long Kafka takes to restart a broker.
 	restartTime = 100 * time.Millisecond
-	joinDelay   = 50 * time.Millisecond
-	logDelay    = 50 * time.Millisecond
+	// joinDelay is how long Kafka takes to add a replica to the ISR once it has caught up.
+	joinDelay = 50 * time.Millisecond
+	// logDelay is how long Kafka takes to show a new replica in DescribeLogDirs.
+	logDelay = 50 * time.Millisecond
 )
 
 // minEventInterval is the shortest time until the next event of a copy. Without it, a thousand moves
@@ -132,8 +133,9 @@ func (c *cluster) copyFor(d time.Duration) {
 		// The rate is negative if retention deletes faster than the replica copies. The replica cannot lose more
 		// than it has on disk.
 		copied = max(-onDisk, copied)
-		if copied == 0 && f.bytes < float64(f.p.size) {
-			continue // The replica is stuck. One that misses nothing goes on, to be marked as caught up.
+		isStuck := copied == 0 && missing > 0
+		if isStuck {
+			continue
 		}
 		f.bytes += copied
 		c.useDisk(f.p, f.broker, copied)

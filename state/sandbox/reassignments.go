@@ -72,10 +72,10 @@ func listReassignments(
 ) {
 	resp.Topics = nil
 	for _, p := range c.movesInFlight() {
-		asks := func(t kmsg.ListPartitionReassignmentsRequestTopic) bool {
+		namesPartition := func(t kmsg.ListPartitionReassignmentsRequestTopic) bool {
 			return t.Topic == p.topic.name && slices.Contains(t.Partitions, p.id)
 		}
-		if req.Topics != nil && !slices.ContainsFunc(req.Topics, asks) {
+		if req.Topics != nil && !slices.ContainsFunc(req.Topics, namesPartition) {
 			continue
 		}
 		if n := len(resp.Topics); n == 0 || resp.Topics[n-1].Topic != p.topic.name {

@@ -220,7 +220,7 @@ func (c *cluster) deleteBefore(p *partition, offset int64) (int64, int16) {
 	if offset < 0 || offset > l.end {
 		return -1, kerr.OffsetOutOfRange.Code
 	}
-	// The records in tiered storage end at l.start. Of those, only the ones from offset on are left.
+	// The offsets [l.start-l.remote, l.start) are only in tiered storage. Drop the part of that range before offset.
 	maxRemoteLeft := max(0, l.start-offset)
 	l.remote = min(l.remote, maxRemoteLeft)
 	if offset > l.start {
@@ -239,7 +239,10 @@ func (c *cluster) deleteBefore(p *partition, offset int64) (int64, int16) {
 	return l.start - l.remote, 0
 }
 
-// trimLaggingFollowers shrinks each follower that has not caught up to at most maxBytes.
+// trimLaggingFollowers limits the size of each follower to maxBytes, unless the follower has caught up.
+//
+// Afterwards, a follower's whole size counts as being on its disk, even tiered bytes that it has skipped. For example,
+// a follower with 100 bytes, 30 of them skipped, uses 70 bytes of disk. With a maxBytes of 80, it then uses 80.
 func (c *cluster) trimLaggingFollowers(p *partition, maxBytes int64) {
 	for _, f := range p.followers {
 		if f.caughtUp {
@@ -248,7 +251,6 @@ func (c *cluster) trimLaggingFollowers(p *partition, maxBytes int64) {
 		kept := min(f.bytes, float64(maxBytes))
 		c.useDisk(p, f.broker, kept-f.bytes)
 		f.bytes = kept
-		// From now on, the follower has skipped nothing. So its skipped bytes, which f.bytes includes, now use disk space.
 		c.useDisk(p, f.broker, f.skipped)
 		f.skipped = 0
 	}
@@ -351,7 +353,8 @@ func (l *log) newestRecord(now time.Time) (offset, recordTime int64) {
 	if l.start == l.end {
 		return -1, -1
 	}
-	// Search for the first timestamp at which offsetAt finds no record. The newest record is a millisecond older.
+	// The log does not store its highest timestamp. So search from 1970 to tomorrow for the first millisecond at which
+	// offsetAt finds no record. The newest record is one millisecond older.
 	isAfterAll := func(timestamp int) bool {
 		at, _ := l.offsetAt(int64(timestamp), now)
 		return at < 0

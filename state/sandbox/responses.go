@@ -62,7 +62,9 @@ func mirror(req, resp reflect.Value, code int16) {
 		}
 		from := req.Field(field.from)
 		if from.IsZero() && from.Kind() == reflect.Slice {
-			continue // Two request fields can fill one response field. The unused one must not erase the items.
+			// Two request fields can fill one response field, such as Topics and TopicNames in DeleteTopics. The unused
+			// field is nil, and must not erase the items.
+			continue
 		}
 		switch {
 		case to.Type() == from.Type():

@@ -70,8 +70,8 @@ type Options struct {
 	// Behaviors make the cluster differ from Apache Kafka. It also lacks what Snapshot.NotOffered lists.
 	Behaviors []Behavior
 
-	// Stalled lists partitions that start as if StallMove had been called. Their replicas that are
-	// out of sync in Snapshot stay so until ResumeMove. All other replicas catch up by themselves.
+	// Stalled lists partitions that start as if StallMove had been called. A replica that is out of sync in
+	// Snapshot normally catches up by itself. In a stalled partition, it waits for ResumeMove.
 	Stalled []state.TopicPartition
 }
 

@@ -133,8 +133,10 @@ func (s *Sandbox) answer(broker int32, host string, raw []byte) (answer []byte, 
 	}
 	if r.request == nil {
 		// Only ApiVersions has an answer for an unsupported version. Any other request ends the connection.
-		canAnswer := r.key == kmsg.ApiVersions.Int16()
-		return frame(r.correlation, unsupportedVersion()), canAnswer
+		if r.key != kmsg.ApiVersions.Int16() {
+			return nil, false
+		}
+		return frame(r.correlation, unsupportedVersion()), true
 	}
 	fault := s.matchFaults(broker, r)
 	if fault.Delay > 0 && s.clock.Sleep(s.ctx, fault.Delay) != nil {

@@ -10,8 +10,9 @@ import (
 
 // This file simulates tiered storage. The sandbox uploads nothing, but keeps the remote offsets of its snapshot.
 //
-// A new replica does not copy the bytes of Partition.Skipped. As in Kafka, it reports a smaller size at first. It
-// reaches the size of the other replicas once retention has deleted the skipped records from them.
+// A new replica can skip the oldest bytes of a partition, because they are already in tiered storage. The snapshot
+// gives their number in state.Partition.Skipped. As in Kafka, the replica reports a smaller size at first. It reaches
+// the size of the other replicas once retention has deleted the skipped records from them.
 //
 // The sandbox reserves the full size on the disk as soon as the replica catches up. Sandbox.Snapshot and the disk
 // overflow check count the reserved bytes, so a test notices a disk that would fill later.
@@ -88,11 +89,10 @@ func (t *topic) isTiered() bool { return strings.EqualFold(t.overrides[state.Rem
 // lastUploaded returns the last offset in tiered storage, or -1. If the snapshot sets Partition.Skipped, only those
 // bytes count as uploaded. Otherwise the whole log counts as uploaded.
 func (p *partition) lastUploaded() int64 {
-	first := p.firstUntiered()
-	switch {
-	case !p.topic.isTiered():
+	if !p.topic.isTiered() {
 		return -1
-	case first >= 0:
+	}
+	if first := p.firstUntiered(); first >= 0 {
 		return first - 1
 	}
 	return p.log.end - 1

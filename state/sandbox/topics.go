@@ -43,6 +43,9 @@ func createTopics(c *call, req *kmsg.CreateTopicsRequest, resp *kmsg.CreateTopic
 // spendQuota charges the partitions of a new topic to Options.MutationRate, even if the request
 // only validates. Like Kafka, it accepts a topic of any size unless the quota is already overdrawn,
 // and saves up at most 11 seconds of unused quota (KIP-599).
+//
+// The cost is kept as time. At 10 partitions per second, a topic with 50 partitions adds 5 s to c.quotaSpentUntil. The
+// quota is overdrawn while that time is in the future.
 func (c *cluster) spendQuota(partitions int) error {
 	if c.MutationRate == 0 {
 		return nil

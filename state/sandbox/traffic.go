@@ -8,9 +8,9 @@ import (
 	"ballast/state"
 )
 
-// This file simulates producers for the partitions that have rates in the snapshot.
-// Such a partition counts as being at its retention limit. Its offsets advance and copies must
-// fetch the new records, but its size stays the same. This kind of traffic is called turnover.
+// This file simulates turnover: producers write to a partition as fast as retention deletes from it.
+// The partition's offsets advance and copies must fetch the new records, but its size stays the same.
+// A partition gets turnover from its write rate in the snapshot.
 
 // writeRate returns the bytes per second of the partition's producers.
 func (p *partition) writeRate() float64 { return p.growth + p.turnover }
@@ -74,7 +74,7 @@ func (p *partition) startSpan(now time.Time) {
 }
 
 // startTurnover gives a partition the rates that it has in the snapshot. Its existing records get
-// timestamps as if they had all been written at that rate.
+// timestamps as if they had all been written at its write rate.
 func (p *partition) startTurnover(from *state.Partition, now time.Time) {
 	const maxAge = 100 * 365 * state.Day
 	p.turnover = float64(from.WriteRate.BytesPerSecond)
@@ -91,8 +91,8 @@ func (p *partition) startTurnover(from *state.Partition, now time.Time) {
 // simulatedOffsetAt returns the offset and time of the first simulated record at or after a timestamp, or -1 for both
 // if there is none.
 //
-// The timestamp and the returned time are Unix milliseconds on the wall clock, which clients use. The spans and the
-// argument now use the cluster's clock. A record has the same age on both clocks.
+// The timestamp and the returned time are Unix milliseconds on the wall clock, which clients use. The times in the
+// spans are on the cluster's clock, and so is the argument now. A record has the same age on both clocks.
 func (l *log) simulatedOffsetAt(timestamp int64, now time.Time) (offset, recordTime int64) {
 	wallClock := time.Now().Round(0) // Round(0) drops the monotonic reading.
 	clusterAhead := now.Sub(wallClock)

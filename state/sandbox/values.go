@@ -53,7 +53,8 @@ func (c *cluster) loadValues(s *state.Snapshot) {
 	defaults := state.Entity{Block: state.BrokerDefaults.Block}
 	if _, known := s.ValuesOf(defaults); known {
 		// The snapshot's own list of defaults replaces those that were derived from its brokers and topics.
-		maps.DeleteFunc(c.defaults, func(key, _ string) bool { return state.BrokerDefaults.Key(key) != nil })
+		isKnownKey := func(key, _ string) bool { return state.BrokerDefaults.Key(key) != nil }
+		maps.DeleteFunc(c.defaults, isKnownKey)
 	}
 	// The entry for the defaults shares its map with c.defaults, so setValue changes both.
 	c.values = map[state.Entity]map[string]string{defaults: c.defaults}

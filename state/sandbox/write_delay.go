@@ -50,7 +50,7 @@ func (c *cluster) writeDelay(p *partition) time.Duration {
 }
 
 // waitsFor reports whether writes wait for a follower outside the ISR. They do if the follower can copy
-// again, and was in sync within maxReplicaLag (Partition.maybeIncrementLeaderHW). A
+// again, and was in sync within maxReplicaLag, as in Kafka's Partition.maybeIncrementLeaderHW. A
 // throttle that slows such a follower therefore stops the writes.
 func (c *cluster) waitsFor(f *follower) bool {
 	return !f.caughtUp && c.now.Sub(f.inSyncAt) < maxReplicaLag && c.canCopy(f)
@@ -69,8 +69,8 @@ func (c *cluster) highWatermark(p *partition) int64 {
 	}
 	waitingRecords := int64(p.writeRate() * delay.Seconds() / float64(p.log.bytesPerRecord()))
 	committed := p.log.end - waitingRecords
-	// Correct that estimate with the pending writes, whose times are known. Include those that have waited for the
-	// delay, and stop before the first one that has not.
+	// Correct that estimate with the pending writes, whose times are known. A write is committed once it is as old as
+	// the delay. The high watermark must stay below the end of any younger write.
 	for len(p.pending) > 0 && c.now.Sub(p.pending[0].at) >= delay {
 		committed = max(committed, p.pending[0].end)
 		p.pending = p.pending[1:]

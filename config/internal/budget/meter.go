@@ -51,8 +51,8 @@ func (b *Budget) Meter(root hclsyntax.Node) {
 // LengthOf returns the length of a node's source text, in bytes.
 func LengthOf(node hclsyntax.Node) int { return node.Range().End.Byte - node.Range().Start.Byte }
 
-// operands returns pointers to the operands that a node reads in full. It leaves out a variable from which the
-// node picks one element, because that is cheap however large the variable is.
+// operands returns pointers to the operands that a node reads in full. For local.sizes[key], it returns key but not
+// local.sizes, because picking one element is cheap however large the variable is.
 func operands(node hclsyntax.Node) []*hclsyntax.Expression {
 	switch e := node.(type) {
 	case *hclsyntax.ForExpr:

@@ -49,7 +49,7 @@ var (
 )
 
 // SpendOnRegex charges the cost of a call to the budget. To estimate it, SpendOnRegex itself parses the
-// pattern and searches the text. It charges for each of these stages before it runs the stage.
+// pattern and searches the text. Both can be expensive too, so it charges for each in advance.
 func (b *Budget) SpendOnRegex(call RegexCall, args []cty.Value) error {
 	pattern, text := TextOf(args[call.pattern]), TextOf(args[call.text])
 	if err := b.Spend(parsingCost(pattern)); err != nil {

@@ -23,9 +23,10 @@ type valueSize struct {
 	conversion int
 }
 
-// add adds the cost of a value and of all its elements. It returns an error as soon as a limit is
-// exceeded. Values can share elements, so walking a whole value can take far longer than its size
-// in memory suggests.
+// add adds the cost of a value and of all its elements. It returns an error as soon as a limit is exceeded.
+//
+// It must stop early, because a value that is small in memory can take very long to walk. With b = [a, a],
+// c = [b, b] and so on, each new list doubles the number of elements to visit.
 func (s *valueSize) add(v cty.Value, depth int) error {
 	s.cost += 1 + len(TextOf(v))/BytesPerUnit
 	switch {
@@ -50,8 +51,8 @@ func (s *valueSize) add(v cty.Value, depth int) error {
 	case v.Type().IsSetType():
 		s.conversion += v.LengthInt() * SetElementCost
 	case v.Type().IsTupleType():
-		// To make a list of a tuple, cty compares all pairs of elements. A pair costs little here, because not
-		// every tuple becomes a list.
+		// To make a list of a tuple, cty compares all pairs of elements. Not every tuple becomes a list, so
+		// only a small part of that work is charged here.
 		const comparisonsPerUnit = 400
 		s.conversion += v.LengthInt() * v.LengthInt() / comparisonsPerUnit
 	}

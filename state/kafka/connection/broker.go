@@ -258,7 +258,7 @@ func (b *Broker) exchange(
 	stopWatchingLifetime := context.AfterFunc(b.lifetime, c.close)
 	defer stopWatchingLifetime()
 	stopWatchingCtx := context.AfterFunc(ctx, c.close)
-	// If a quota has muted the connection, wait until the mute ends at idleSince. That takes maxMute at most.
+	// While a quota mutes the connection, idleSince is in the future, by maxMute at most. Wait for the mute to end.
 	time.Sleep(time.Until(c.idleSince))
 	c.socket.timeout = timeout
 	resp, err := c.roundTrip(req)
@@ -288,9 +288,12 @@ func (b *Broker) exchangeUnlessSilent(
 	return b.exchange(ctx, c, req, timeout)
 }
 
-// probeIfQuiet watches a request that waits on c. If the request has waited for probeAfter, and nothing has arrived
-// from the broker for that long, it starts to open a new connection. It returns that attempt's error once the
-// broker counts as silent, and nothing has arrived for Dialer.Timeout.
+// probeIfQuiet tells a slow broker from a silent one. It is called repeatedly while a request waits for its answer
+// on c, and returns an error if the request should give up.
+//
+// If the broker sends nothing for probeAfter during the wait, probeIfQuiet opens a new connection in the background.
+// If that attempt fails, it can mark the broker as silent. Even then, the request gives up only when the broker has
+// sent nothing for Dialer.Timeout.
 func (b *Broker) probeIfQuiet(c *conn, sent time.Time) error {
 	b.mu.Lock()
 	defer b.mu.Unlock()

@@ -89,11 +89,16 @@ func (v Versions) negotiate(req kmsg.Request) (kmsg.Request, error) {
 		message := "this cluster does not support " + kmsg.NameForKey(req.Key())
 		return nil, &state.Error{Code: code.Code, Name: code.Message, Message: message}
 	}
+	versioned := shallowCopy(req)
+	versioned.SetVersion(version)
+	return versioned, nil
+}
+
+// shallowCopy copies the struct that req points to.
+func shallowCopy(req kmsg.Request) kmsg.Request {
 	duplicate := reflect.New(reflect.TypeOf(req).Elem())
 	duplicate.Elem().Set(reflect.ValueOf(req).Elem())
-	req = duplicate.Interface().(kmsg.Request)
-	req.SetVersion(version)
-	return req, nil
+	return duplicate.Interface().(kmsg.Request)
 }
 
 func versionsRequest() *kmsg.ApiVersionsRequest {

@@ -10,9 +10,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// loggedConn writes the name and duration of each request to the debug log. It watches the
-// connection, because kafka-go has no hooks for authentication and groups. It looks only at
-// the headers: the content can hold secrets.
+// loggedConn writes the name and duration of each request to the debug log. It finds the requests in the
+// bytes that pass through it, so it also logs those that kafka-go sends, such as the SASL exchange.
+// It looks only at the headers: the content can hold secrets.
 type loggedConn struct {
 	net.Conn
 	address string

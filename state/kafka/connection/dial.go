@@ -47,12 +47,12 @@ func (b *Broker) open(ctx context.Context, timeout time.Duration) (*conn, error)
 	if known := b.Versions(); known != nil {
 		req.Version = min(req.Version, known[req.Key()].MaxVersion)
 	}
-	// Send the expected ids, to detect an address that leads elsewhere. Since Kafka 4.4, a broker refuses a
-	// connection that names another cluster or broker (KIP-1242).
+	// Send the cluster id and the broker id that we expect, to detect an address that leads elsewhere. Since
+	// Kafka 4.4, a broker refuses a connection that names another cluster or broker (KIP-1242).
 	if b.clusterID != "" {
 		req.ClusterID, req.NodeID = &b.clusterID, int32(b.ID)
 	} else {
-		// Without these ids, a later version gains nothing, and costs a round trip on older brokers.
+		// Without the ids, a newer version of ApiVersions gains nothing, and costs a round trip on older brokers.
 		const versionWithoutIDs = 3
 		req.Version = min(req.Version, versionWithoutIDs)
 	}
@@ -65,6 +65,7 @@ func (b *Broker) open(ctx context.Context, timeout time.Duration) (*conn, error)
 	return c, err
 }
 
+// openWith makes one attempt to open a connection. It asks for the API versions with req.
 func (b *Broker) openWith(
 	ctx context.Context, req *kmsg.ApiVersionsRequest, timeout time.Duration,
 ) (_ *conn, err error) {

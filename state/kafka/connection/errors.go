@@ -73,16 +73,17 @@ func (d *Dialer) explainTLS(ctx context.Context, err error) (state.Cause, error)
 // explainSASL returns why authentication failed, and what to do.
 func (d *Dialer) explainSASL(ctx context.Context, err error) (state.Cause, error) {
 	authFailed := errors.Is(err, kafka.SASLAuthenticationFailed)
+	// kafka-go returns io.ErrNoProgress if an answer has the wrong correlation id.
 	gotNoValidAnswer := errors.Is(err, io.EOF) || errors.Is(err, io.ErrNoProgress)
 	hasKafkaCode := errors.As(err, new(kafka.Error))
 	var denied *DeniedError
-	var noLogin *loginError
+	var loginFailed *loginError
 	s := d.SASL
 	switch {
 	case errors.As(err, &denied):
 		err = denied
-	case errors.As(err, &noLogin): // Getting a token or a ticket failed, which is not the broker's fault.
-		err = noLogin
+	case errors.As(err, &loginFailed): // Getting a token or a ticket failed, which is not the broker's fault.
+		err = loginFailed
 	case d.TLS == nil && gotNoValidAnswer:
 		err = errors.New("this listener probably needs TLS: add a tls block")
 	case !hasKafkaCode:

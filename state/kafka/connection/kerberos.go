@@ -131,14 +131,14 @@ var kerberosErrorName = regexp.MustCompile(`\b(KDC|KRB|KRB_AP)_ERR_[A-Z_]+`)
 // only as text. That text is not passed on, because it can quote keys.
 func (k *Kerberos) explain(err error, service string) error {
 	text := err.Error()
-	hasOtherKey := strings.Contains(text, "Decrypting_Error") || strings.Contains(text, "key not found in keytab")
+	isWrongKey := strings.Contains(text, "Decrypting_Error") || strings.Contains(text, "key not found in keytab")
 	switch name := kerberosErrorName.FindString(text); {
 	case name == "KDC_ERR_C_PRINCIPAL_UNKNOWN":
 		return &DeniedError{fmt.Sprintf("the KDC does not know %q: check the principal and its realm", k.Principal)}
 	case name == "KDC_ERR_S_PRINCIPAL_UNKNOWN":
 		return fmt.Errorf("the KDC does not know %q: "+
 			"check the service name, and use the host name that is in the broker's principal", service)
-	case name == "KDC_ERR_PREAUTH_FAILED", hasOtherKey:
+	case name == "KDC_ERR_PREAUTH_FAILED", isWrongKey:
 		return &DeniedError{fmt.Sprintf("the KDC has another key for %q: get a new keytab or ticket", k.Principal)}
 	case name == "KRB_AP_ERR_SKEW", strings.Contains(text, "clock skew"):
 		return errors.New("the clocks of this machine and the KDC differ too much: set the time")

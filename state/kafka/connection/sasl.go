@@ -185,22 +185,22 @@ func claimsOf(token string) (c claims) {
 // minutes.
 func mskToken(region string, id AWSIdentity) func(context.Context) (string, error) {
 	return func(ctx context.Context) (token string, err error) {
-		var problem string
+		var explanationIfFails string
 		switch {
 		case id.RoleARN != "":
 			token, _, err = signer.GenerateAuthTokenFromRoleWithExternalId(
 				ctx, region, id.RoleARN, id.SessionName, id.ExternalID)
-			problem = "cannot assume the role of awsRoleArn (check that it trusts this process' AWS credentials)"
+			explanationIfFails = "cannot assume the role of awsRoleArn (check that it trusts this process' AWS credentials)"
 		case id.Profile != "":
 			token, _, err = signer.GenerateAuthTokenFromProfile(ctx, region, id.Profile)
-			problem = "the profile of awsProfileName has no credentials (check the files in ~/.aws)"
+			explanationIfFails = "the profile of awsProfileName has no credentials (check the files in ~/.aws)"
 		default:
 			token, _, err = signer.GenerateAuthToken(ctx, region)
-			problem = "no AWS credentials found " +
+			explanationIfFails = "no AWS credentials found " +
 				"(set AWS_PROFILE, or AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or run under a role)"
 		}
 		if err != nil {
-			return "", fmt.Errorf("%s: %w", problem, err)
+			return "", fmt.Errorf("%s: %w", explanationIfFails, err)
 		}
 		return token, nil
 	}

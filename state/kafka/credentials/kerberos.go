@@ -35,7 +35,8 @@ func (k Kerberos) SASL() (*connection.SASL, error) {
 	if err != nil {
 		return nil, err
 	}
-	// Later logins read the files again. Pin the principal, so that a kinit for another one cannot change who logs in.
+	// Later logins read the files again. Pin the principal, so that running kinit as another user
+	// cannot change who logs in.
 	k.Principal = firstClient.Credentials.UserName() + "@" + firstClient.Credentials.Realm()
 	return &connection.SASL{
 		Mechanism: connection.GSSAPI,
@@ -75,31 +76,14 @@ func (k Kerberos) clientFromKeytab(conf *krb5Conf) (*client.Client, error) {
 		return nil, invalid(setting, "is not a valid keytab. "+
 			"Check it with `klist -k`. If it is stored as base64, decode it first")
 	}
-	var name, realm string
-	var highestVersion uint32
-	for _, entry := range keys.Entries {
-		entryName := strings.Join(entry.Principal.Components, "/")
-		if !k.matches(entryName, entry.Principal.Realm) {
-			continue
-		}
-		isFirstMatch := name == ""
-		isSamePrincipal := name == entryName && realm == entry.Principal.Realm
-		if !isFirstMatch && !isSamePrincipal {
-			return nil, invalid(setting, "has keys of several principals. Set principal to one of them, as NAME@REALM")
-		}
-		name, realm = entryName, entry.Principal.Realm
-		highestVersion = max(highestVersion, entry.KVNO)
+	name, realm, err := k.principalIn(keys)
+	if err != nil {
+		return nil, err
 	}
-	// Like kinit, use only the highest key version. gokrb5 would choose by timestamps, which can be equal.
+	k.keepNewestKeys(keys)
 	var keyTypes []int32
-	all := keys.Entries
-	keys.Entries = nil
-	for _, entry := range all {
-		entryName := strings.Join(entry.Principal.Components, "/")
-		if entry.KVNO == highestVersion && k.matches(entryName, entry.Principal.Realm) {
-			keys.Entries = append(keys.Entries, entry)
-			keyTypes = append(keyTypes, entry.Key.KeyType)
-		}
+	for _, entry := range keys.Entries {
+		keyTypes = append(keyTypes, entry.Key.KeyType)
 	}
 	usable := lists.Filter(aesKeyTypes, func(t int32) bool { return slices.Contains(keyTypes, t) })
 	if len(usable) == 0 {
@@ -113,6 +97,45 @@ func (k Kerberos) clientFromKeytab(conf *krb5Conf) (*client.Client, error) {
 	// Turn off the Kerberos extension FAST (RFC 6113). With it, gokrb5 refuses the answers of Active Directory,
 	// which does not negotiate FAST.
 	return client.NewWithKeytab(name, realm, keys, conf.Config, client.DisablePAFXFAST(true)), nil
+}
+
+// principalIn returns the principal in a keytab that fits the configured principal. If none fits, name and realm
+// are "". It fails if several fit.
+func (k Kerberos) principalIn(keys *keytab.Keytab) (name, realm string, err error) {
+	for _, entry := range keys.Entries {
+		entryName := strings.Join(entry.Principal.Components, "/")
+		if !k.matches(entryName, entry.Principal.Realm) {
+			continue
+		}
+		isFirstMatch := name == ""
+		isSamePrincipal := name == entryName && realm == entry.Principal.Realm
+		if !isFirstMatch && !isSamePrincipal {
+			return "", "", invalid(k.Keytab.Setting, "has keys of several principals. "+
+				"Set principal to one of them, as NAME@REALM")
+		}
+		name, realm = entryName, entry.Principal.Realm
+	}
+	return name, realm, nil
+}
+
+// keepNewestKeys reduces a keytab to the configured principal's keys with the highest key version (KVNO), which are
+// the keys that kinit uses. gokrb5 would choose by timestamps, which can be equal.
+func (k Kerberos) keepNewestKeys(keys *keytab.Keytab) {
+	var newest keytab.Keytab
+	var highestVersion uint32
+	for _, entry := range keys.Entries {
+		if !k.matches(strings.Join(entry.Principal.Components, "/"), entry.Principal.Realm) {
+			continue
+		}
+		if entry.KVNO > highestVersion {
+			highestVersion = entry.KVNO
+			newest.Entries = nil // The keys found so far are older.
+		}
+		if entry.KVNO == highestVersion {
+			newest.Entries = append(newest.Entries, entry)
+		}
+	}
+	keys.Entries = newest.Entries
 }
 
 // decodes reports whether a parser of gokrb5 accepts a file. These parsers can panic, and their
@@ -146,7 +169,8 @@ func (p *settings) kerberos(login *settings) (*connection.SASL, error) {
 		UseCache:  login.isTrue("useTicketCache"),
 		Cache:     Input{Setting: jaasConfig + " option ticketCache", File: login.values["ticketCache"]},
 	}
-	if !nonFileCache.MatchString(k.Cache.File) {
+	cacheIsFile := !nonFileCache.MatchString(k.Cache.File)
+	if cacheIsFile {
 		k.Cache.File = p.path(strings.TrimPrefix(k.Cache.File, "FILE:"))
 	}
 	if login.isTrue("useKeyTab") {

@@ -54,12 +54,11 @@ func readKrb5Conf() (*krb5Conf, error) {
 		_, err := os.Stat(path)
 		return err == nil
 	}
-	// If all files in KRB5_CONFIG are missing, neither case applies, and c.read reports the first file.
-	switch {
-	case slices.ContainsFunc(paths, exists): // Like kinit, skip missing files.
-		paths = lists.Filter(paths, exists)
-	case len(paths) == 0 && exists("/etc/krb5.conf"):
+	if len(paths) == 0 && exists("/etc/krb5.conf") {
 		paths = []string{"/etc/krb5.conf"}
+	} else if slices.ContainsFunc(paths, exists) {
+		// Like kinit, skip missing files if at least one exists. If none exists, c.read reports that below.
+		paths = lists.Filter(paths, exists)
 	}
 	for _, path := range paths {
 		if err := c.read(path, 0); err != nil {

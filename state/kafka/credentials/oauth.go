@@ -44,11 +44,14 @@ type TokenSource = func(context.Context) (string, error)
 func TokenFile(setting, path string) TokenSource {
 	return func(context.Context) (string, error) {
 		content, err := readFile(setting, path)
-		token := strings.TrimSpace(string(content))
-		if err == nil && token == "" {
-			err = invalid(setting, "names a file that is empty. Write a token into it")
+		if err != nil {
+			return "", err
 		}
-		return token, err
+		token := strings.TrimSpace(string(content))
+		if token == "" {
+			return "", invalid(setting, "names a file that is empty. Write a token into it")
+		}
+		return token, nil
 	}
 }
 
@@ -148,6 +151,9 @@ func (c *oauthClient) request(ctx context.Context) (clientcredentials.Config, er
 		return request, nil
 	}
 	assertion, err := c.assertion(ctx)
+	if err != nil {
+		return clientcredentials.Config{}, err
+	}
 	params := url.Values{}
 	maps.Copy(params, request.EndpointParams)
 	if c.assertionIsGrant {
@@ -160,7 +166,7 @@ func (c *oauthClient) request(ctx context.Context) (clientcredentials.Config, er
 	request.EndpointParams = params
 	request.AuthStyle = oauth2.AuthStyleInParams
 	request.ClientSecret = ""
-	return request, err
+	return request, nil
 }
 
 // RoundTrip sends the client id and secret as Kafka's Java client does. The oauth2 library always

@@ -29,17 +29,29 @@ func ReadProperties(setting, path string) (kafka.Options, error) {
 		return kafka.Options{}, err
 	}
 	p := &settings{values: values, dir: filepath.Dir(path), isExpanded: map[string]bool{}}
-	// Replace references such as ${env:NAME}. The protocol and the mechanism come first, since isIgnored reads them.
-	// The loop meets these two again, but expand changes a property only once.
-	for _, name := range append([]string{"security.protocol", "sasl.mechanism"}, slices.Sorted(maps.Keys(values))...) {
+	// The protocol and the mechanism decide which other properties are ignored, so expand them first.
+	if err := p.expandUnlessIgnored("security.protocol", "sasl.mechanism"); err != nil {
+		return kafka.Options{}, err
+	}
+	allNames := slices.Sorted(maps.Keys(values))
+	if err := p.expandUnlessIgnored(allNames...); err != nil {
+		return kafka.Options{}, err
+	}
+	return p.options()
+}
+
+// expandUnlessIgnored replaces references such as ${env:NAME} in the named properties, in the given order. It skips
+// the properties that ballast ignores.
+func (p *settings) expandUnlessIgnored(names ...string) error {
+	for _, name := range names {
 		if p.isIgnored(name) {
 			continue
 		}
 		if err := p.expand(name); err != nil {
-			return kafka.Options{}, err
+			return err
 		}
 	}
-	return p.options()
+	return nil
 }
 
 func parseProperties(setting, path string, encoding properties.Encoding) (map[string]string, error) {

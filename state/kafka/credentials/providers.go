@@ -56,7 +56,7 @@ func (p *settings) lookUp(property, provider, path, key string) (string, error) 
 		}
 		return "", invalid(property, "needs the environment variable %q, which is empty or not set. Set it", key)
 	case fileProvider:
-		// In ${file:/a/b}, the only part is parsed as the key. The user meant a path, and left out the key.
+		// If the user leaves out the key, as in ${file:/a/b}, then "/a/b" is parsed as the key, and path is empty.
 		if path == "" {
 			return "", invalid(property, "has a reference without a key. Write it as ${%s:PATH:KEY}", provider)
 		}

@@ -117,14 +117,15 @@ func (p *settings) sasl() (*connection.SASL, error) {
 }
 
 // jaasOptionSyntax matches one NAME=VALUE option of a login module, as Kafka's class JaasConfig
-// reads it.
+// reads it. VALUE is in double quotes, in single quotes, or without quotes. The groups are NAME and VALUE.
 const jaasOptionSyntax = `\s+([\w.$-]+)\s*=\s*("(?:[^"\\]|\\.)*"|'(?:[^'\\]|\\.)*'|[^\s"';]+)`
 
 // jaasFlagSyntax matches the control flag that follows the name of a login module.
 const jaasFlagSyntax = `(?i:required|requisite|sufficient|optional)`
 
 var (
-	jaasOption  = regexp.MustCompile(jaasOptionSyntax)
+	jaasOption = regexp.MustCompile(jaasOptionSyntax)
+	// jaasModule matches `MODULE required NAME="VALUE" …;`. Group 1 is MODULE, and group 2 has all the options.
 	jaasModule  = regexp.MustCompile(`^([\w.$]+)\s+` + jaasFlagSyntax + `((?:` + jaasOptionSyntax + `)*)\s*;$`)
 	jaasEscape  = regexp.MustCompile(`\\.`)
 	knownModule = regexp.MustCompile(`\.(Plain|Scram|OAuthBearer|Krb5|IAM)LoginModule$`)

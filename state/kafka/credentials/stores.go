@@ -55,7 +55,7 @@ func (in Input) open() (s store, err error) {
 	case bytes.HasPrefix(content, []byte(jksMagic)):
 		return decodeJKS(content, in.Password)
 	case bytes.HasPrefix(content, []byte(derSequence)) && !pemBlock.Match(content):
-		// derSequence is also the character "0", which can begin the text before a PEM block.
+		// The first byte alone does not prove PKCS12: it is the character "0", and a PEM file can begin with any text.
 		return decodePKCS12(content, in.Password)
 	}
 	return decodePEM(content)

@@ -47,6 +47,7 @@ func supportedStrimzi() map[string][]string {
 // strimziTokenSource returns the TokenSource that the options of Strimzi's handler describe. It
 // reads a token file, returns a fixed token, or gets tokens with client credentials.
 func strimziTokenSource(login *settings) (TokenSource, error) {
+	// Without the prefix, TLS options have their usual names: oauth.ssl.truststore.type becomes ssl.truststore.type.
 	unprefixed := &settings{values: map[string]string{}, dir: login.dir}
 	for name, value := range login.values {
 		unprefixed.values[strings.TrimPrefix(name, strimziPrefix)] = value

@@ -49,8 +49,8 @@ type Password struct {
 
 // TLS says whom a connection trusts, and how it identifies itself.
 type TLS struct {
-	// Authorities has the trusted certificate authorities. If it is not set, those of this machine
-	// apply.
+	// Authorities has the trusted certificate authorities. If it is not set, this machine's
+	// authorities are trusted.
 	Authorities Input
 	// Key has the client's private key. If it is not set, the client sends no certificate.
 	Key Input
