@@ -78,7 +78,7 @@ func balanceGoal(c *clusterModel, shortfall *findings.Balance) *placement.Balanc
 	if block.Uses(config.ByDisk) {
 		shortfall.UnknownCapacity = unknownCapacities(c)
 	}
-	// ByNetwork stands for both NetworkIn and NetworkOut. If both have unknown rates, shortfall lists only the first.
+	// ByNetwork stands for both NetworkIn and NetworkOut. isInShortfall keeps it from being listed twice.
 	isInShortfall := map[config.Measure]bool{}
 	for _, m := range measures {
 		lacksCapacities := m.declared == config.ByDisk && len(shortfall.UnknownCapacity) > 0

@@ -23,8 +23,8 @@ func bindingLimit(p *plans.Plan, sim *simulation) plans.Limit {
 	if overhead := float64(len(sim.moves)) / movesPerSecond; overhead > max(seconds, negligibleSeconds) {
 		limit, seconds = plans.LimitController, overhead
 	}
-	// Because of this limit, the plan needs that many seconds even if all moves run at once. If the simulation takes
-	// little longer, the limits on concurrent moves are not the bottleneck.
+	// So far, seconds is the time that the plan needs even if all moves run at once. The limits on concurrent moves
+	// can be the bottleneck only if the simulation takes much longer than that.
 	if sim.Seconds < worthLifting*seconds {
 		return limit
 	}

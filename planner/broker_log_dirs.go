@@ -15,9 +15,9 @@ import (
 func (b *brokerModel) uncordon() {
 	b.Cordoned = false
 	b.LogDirs = slices.Clone(b.LogDirs) // The snapshot must not change.
-	// A log dir stays cordoned if it already was before the drain, because apply restores the old list of log dirs.
-	// That list is in the journal, which the planner does not read. But a drain only appends to the list, so the
-	// first of several entries, such as "/a" in "/a,/b", must be older than the drain.
+	// Log dirs that were cordoned before the drain stay cordoned. Only the journal has them, and the planner does
+	// not read it. So infer what is certain from cordoned.log.dirs: a drain sets it to "*", unless it already lists
+	// log dirs. Then the drain appends the rest, and "/a" becomes "/a,/b". So the first entry predates the drain.
 	cordonedPaths := b.Config[state.CordonConfig].Value
 	for i := range b.LogDirs {
 		isFirstOfSeveral := strings.HasPrefix(cordonedPaths, b.LogDirs[i].Path+",")

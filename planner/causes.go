@@ -44,8 +44,11 @@ func causesOf(c *clusterModel, t *topicModel, a *plans.Assignment) []plans.Addre
 		}
 		causes = append(causes, slices.Repeat([]plans.Address{plans.BalanceAddress}, forBalance)...)
 	}
-	for len(causes) < maxCauses && !t.startsMoves() {
-		causes = append(causes, otherCause(c, t, causes))
+	if !t.startsMoves() {
+		// The remaining copies cannot belong to the topic's declaration, so each needs a listed cause.
+		for len(causes) < maxCauses {
+			causes = append(causes, otherCause(c, t, causes))
+		}
 	}
 	return causes[:min(len(causes), maxCauses)]
 }

@@ -82,7 +82,7 @@ func (r configResolver) overridesToSet(t *topicModel) (out []plans.ConfigChange)
 		if same && now.Source == state.SourceTopic {
 			continue
 		}
-		// If the value is the same here, the topic only inherits it. The override pins it against a new default.
+		// If the topic already inherits the declared value, the override only pins it against a new default.
 		set.Pins = same
 		out = append(out, set)
 	}

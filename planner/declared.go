@@ -218,8 +218,8 @@ func declaredRackBounds(c *clusterModel, want *config.Topic) []placement.Bound {
 		rules.RackSpread, _ = rackRule(c, want)
 		rules.PerRack = perRack(c.topology, want)
 	}
-	// For an even spread, Bounds lets a rack without eligible brokers hold all replicas. So these two arguments
-	// remove the limit of every rack.
+	// An even spread must not limit any rack here. Bounds exempts a rack without eligible brokers from that spread, so
+	// pretend that no rack has any. The only limit left is the number of replicas, so pass the highest possible one.
 	const unlimitedReplicas = maxBrokers
 	noEligibleBrokers := make([]int16, c.domains.Len())
 	bounds := rules.Bounds(c.domains, unlimitedReplicas, noEligibleBrokers)

@@ -72,31 +72,35 @@ func placementLogDirs(c *clusterModel, p *state.Partition) (out []placement.Repl
 }
 
 // reserveUnlocated reserves the space for data that the broker must still fetch, but whose log dir or size it does
-// not report. Each log dir takes a part, in proportion to its free space.
+// not report. Each log dir takes a part, in proportion to its free space. If ballast cannot choose log dirs, each is
+// instead left with an equal part of the broker's free space.
 func (l *layout) reserveUnlocated(space brokerSpace) {
 	freeOnBroker, known := space.freeAfterArrivals(l.use)
 	if !known {
 		return
 	}
+	open := l.OpenDirs()
+	if l.Fixed {
+		for _, d := range open {
+			d.Reserved = d.FreeAtEnd() - freeOnBroker/int64(len(open))
+		}
+		return
+	}
 	// freeOnBroker accounts for all data. freeInDirs accounts only for data whose log dir is known.
 	var freeInDirs, totalWeight int64
 	weightOf := func(d *logdirs.Dir) int64 { return max(1, d.FreeAtStart()) }
-	open := l.OpenDirs()
 	for _, d := range open {
 		freeInDirs += d.Total - l.before(d).used - l.before(d).leftToCopy
 		totalWeight += weightOf(d)
 	}
-	// This is negative if the broker has more free space than its log dirs seem to have. The log dirs then get that
-	// extra space, but only if the broker has reported it.
 	unlocated := freeInDirs - freeOnBroker
+	// A negative amount gives the log dirs extra space. Trust that only if the broker reports its free space.
+	if unlocated <= 0 && !space.free.Known {
+		return
+	}
 	for _, d := range open {
-		switch {
-		case l.Fixed: // Kafka chooses the log dirs, so each is left with an equal part of the free space.
-			d.Reserved = d.FreeAtEnd() - freeOnBroker/int64(len(open))
-		case unlocated > 0 || space.free.Known:
-			share := float64(weightOf(d)) / float64(totalWeight)
-			d.Reserved = int64(share * float64(unlocated))
-		}
+		share := float64(weightOf(d)) / float64(totalWeight)
+		d.Reserved = int64(share * float64(unlocated))
 	}
 }
 
@@ -160,9 +164,9 @@ func (s brokerSpace) freeAfterArrivals(use diskUse) (free int64, known bool) {
 		return s.capacity - use.total, s.capacity > 0
 	}
 	free = s.free.Bytes - use.arriving - s.toRefill(use)
-	// A copy that reports no progress was just subtracted in full, so any part that has arrived counts twice. If 4 of
-	// its 10 GB have arrived, free is 4 GB lower than expected, and gets them back. A gap above 10 GB means that the
-	// disk also holds other data, and free stays as it is.
+	// Correct for copies that report no progress. They were subtracted in full, so a part that is already on the disk
+	// counts twice. For example, if 4 GB of a 10 GB copy have arrived, free is 4 GB below what the replica sizes
+	// predict. Add that gap back. The copy cannot explain a gap above 10 GB, so then free stays as it is.
 	expectedFree := s.capacity - use.total
 	unexplained := expectedFree - free
 	mayHaveArrived := 0 < unexplained && unexplained <= use.arrivingUnreported

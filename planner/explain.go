@@ -133,7 +133,7 @@ func explainPartition(c *clusterModel, topics []*topicModel, t *topicModel, part
 		e.Serves = shownMeasure(balanced.Serves)
 		loadIfMoved = measureIfMoved(c, topics, t, partition)
 	}
-	// A contender is allowed and needs no extra copy. So placement has passed it over for its disk or its load.
+	// A contender is an allowed broker that needs no extra copy. Only its disk or its load can speak against it.
 	whyNotChosen := func(contender Alternative, chosen state.BrokerID) string {
 		advantage := ""
 		if contender.Copies < 0 {
@@ -168,8 +168,8 @@ func explainPartition(c *clusterModel, topics []*topicModel, t *topicModel, part
 // isContender reports whether the broker is allowed, and needs no more copies than the plan's choice.
 func (a Alternative) isContender() bool { return a.Allowed && a.Copies <= 0 }
 
-// sparedDisk returns the fuller disk that a partition's copy would have gone to, if placement chose the receiver
-// instead for its free space. Otherwise it returns nil.
+// sparedDisk returns the fuller disk that placement avoided by sending a partition's copy to the receiver. It returns
+// nil if the receiver was not chosen for its free space.
 func sparedDisk(c *clusterModel, t *topicModel, partition int32, receiver state.BrokerID) *placement.SparedDisk {
 	for i, s := range t.spared {
 		if s.Partition == partition && s.Receiver == c.broker(receiver).index {

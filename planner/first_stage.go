@@ -56,7 +56,8 @@ func firstStageOf(c *clusterModel, t *topicModel, a *plans.Assignment, received 
 	refused := lists.Filter(lost, isRefused)
 	copies := max(neededForWrites, len(refused))
 	needsAllCopies := copies >= len(added)
-	if needsAllCopies || copies > len(lost) {
+	hasTooFewToReplace := len(lost) < copies
+	if needsAllCopies || hasTooFewToReplace {
 		return nil
 	}
 	refusedFirst := slices.Concat(refused, state.Without(lost, refused))
@@ -65,15 +66,17 @@ func firstStageOf(c *clusterModel, t *topicModel, a *plans.Assignment, received 
 	slices.SortStableFunc(added, func(x, y state.BrokerID) int { return cmp.Compare(received[x], received[y]) })
 	addedLater := added[copies:]
 
-	// The old replicas that the first stage does not replace stay in the list, in place of the later copies.
+	// An old replica that only the second stage removes is a placeholder. In [1 2 3] -> [1 4 3] -> [1 4 5], broker 3
+	// holds the place of broker 5.
 	removedButOnline := state.Without(removed, lost)
 	placeholders := slices.Concat(removedButOnline, replacedLater)
 	first := slices.Concat(state.Without(a.After, addedLater), placeholders)
 
-	// Before Kafka 4.3, a first stage never ends by itself if its list has an offline replica. The second stage must
-	// then replace the running move, which it can do only if it drops a replica. It drops only the placeholders.
-	neverEnds := len(placeholders) == 0 && slices.ContainsFunc(first, isOffline)
-	if neverEnds || slices.ContainsFunc(first, isRefused) {
+	// Before Kafka 4.3, a move hangs if its list has an offline replica. The second stage can replace a hanging first
+	// stage, but only if it has a placeholder to remove.
+	mayHang := slices.ContainsFunc(first, isOffline)
+	canBeReplaced := len(placeholders) > 0
+	if (mayHang && !canBeReplaced) || slices.ContainsFunc(first, isRefused) {
 		return nil
 	}
 	return first

@@ -85,8 +85,8 @@ func checkOffered(c *clusterModel, p *plans.Plan, r *diagnostics) {
 // missingFor returns the request or config that an edit needs and the cluster lacks, or "".
 func missingFor(c *clusterModel, e *plans.Edit) string {
 	var needed []state.API
-	moves := e.Field == plans.FieldReplicas && e.Before != plans.Absent
-	if moves {
+	isMove := e.Field == plans.FieldReplicas && e.Before != plans.Absent
+	if isMove {
 		needed = []state.API{state.AlterReassignmentsAPI, state.ListReassignmentsAPI}
 	} else if e.Field == plans.FieldLeaders {
 		needed = []state.API{state.ElectLeadersAPI}
@@ -96,7 +96,7 @@ func missingFor(c *clusterModel, e *plans.Edit) string {
 			return api.Name
 		}
 	}
-	isThrottled := moves && e.Copies > 0 && c.config.Apply.BytesPerSecond > 0
+	isThrottled := isMove && e.Copies > 0 && c.config.Apply.BytesPerSecond > 0
 	if isThrottled && c.snapshot.LacksConfig(state.FollowerList) {
 		return "replication throttles"
 	}

@@ -200,8 +200,8 @@ func describeUnusable(c *clusterModel, want *config.Topic) (sentences string) {
 	return sentences
 }
 
-// brokersThatHelp returns the ineligible candidates that would make a topic's placement possible, or nil if none help.
-// It leaves out the candidates in racks that the topic can do without.
+// brokersThatHelp returns the candidates that must become eligible so that a topic can be placed. It leaves out the
+// racks that the topic can do without. It returns nil if even all candidates together are not enough.
 func brokersThatHelp(c *clusterModel, problem *placement.Problem, t *topicModel, candidates []int16) []state.BrokerID {
 	if !isFeasibleWith(c, problem, t, candidates) {
 		return nil

@@ -22,7 +22,7 @@ func keptBounds(topo *topology, p *placement.Partition, eligible []int16) []plac
 		return nil
 	}
 	eligibleIn := topo.countByDomain(eligible)
-	withFewestMoves := evenestSpread(topo, p, eligible)
+	withFewestMoves := spreadWithFewestMoves(topo, p, eligible)
 	bounds := topo.domains.EvenBounds(p.RF, eligibleIn)
 
 	keepsFactor := len(p.Replicas) == int(p.RF)
@@ -38,11 +38,11 @@ func keptBounds(topo *topology, p *placement.Partition, eligible []int16) []plac
 	return widenToInclude(bounds, withFewestMoves)
 }
 
-// capForAbsentRacks lowers the racks' upper bounds in place, as if the absent racks took their share of the replicas.
-// With three replicas and one of three racks absent, the other two keep a bound of 1. Otherwise the restart of a
-// rack would raise their bound to 2, and start moves.
+// capForAbsentRacks keeps the restart of a rack from starting moves. A rack is absent if it has no eligible broker for
+// now: it is down, or its drain is outside of the scope.
 //
-// A rack is absent if it has no eligible broker for now: it is down, or its drain is outside of the scope.
+// The function lowers the racks' upper bounds in place, as if the absent racks took their share of the replicas. With
+// three replicas and one of three racks absent, the other two keep a bound of 1 instead of 2.
 func capForAbsentRacks(topo *topology, p *placement.Partition, eligibleIn []int16, bounds []placement.Bound) {
 	isInAbsentRack := func(b *brokerModel) bool {
 		return (b.isDown() || b.noNewReplicas) && eligibleIn[b.rackIndex] == 0
@@ -77,11 +77,10 @@ func canStayOn(topo *topology, p *placement.Partition, eligible []int16, at int1
 	return topo.brokers[at].isDown() || slices.Contains(p.Stays, at) || slices.Contains(eligible, at)
 }
 
-// evenestSpread returns how many replicas of a partition each rack and site holds if as few replicas as
-// possible move.
-// New replicas go to the emptiest rack of the emptiest site. Surplus replicas leave the fullest rack of the
-// fullest site.
-func evenestSpread(topo *topology, p *placement.Partition, eligible []int16) []int16 {
+// spreadWithFewestMoves returns how many replicas of a partition each rack and site holds if as few replicas as
+// possible move. New replicas go to the emptiest rack of the emptiest site. Surplus replicas leave the fullest rack of
+// the fullest site.
+func spreadWithFewestMoves(topo *topology, p *placement.Partition, eligible []int16) []int16 {
 	staying := lists.Filter(p.Replicas, func(at int16) bool { return canStayOn(topo, p, eligible, at) })
 	held := topo.countByDomain(staying)
 	byReplicas := func(a, b int16) int { return topo.compareReplicas(held, a, b) }

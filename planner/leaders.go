@@ -126,9 +126,8 @@ func canReorderFollowers(topo *topology, p *state.Partition, list []state.Broker
 	return changesAnyway || (!p.InFlight() && !slices.ContainsFunc(list, isRefused))
 }
 
-// withAllowedLeader returns a replica list for a partition, reordered if necessary. It reorders the list
-// if a broker with leaders = false would lead, now or once it is back. It also does so if a new list begins
-// with a replica that Kafka cannot elect.
+// withAllowedLeader returns a replica list for a partition, with another broker first if necessary. There are two
+// reasons for that: a demoted broker would lead, or a changed list begins with a replica that Kafka cannot elect.
 //
 // A list that names an unregistered broker is returned unchanged, since Kafka would refuse any new order.
 func withAllowedLeader(topo *topology, p *state.Partition, list []state.BrokerID) []state.BrokerID {
@@ -136,10 +135,7 @@ func withAllowedLeader(topo *topology, p *state.Partition, list []state.BrokerID
 	// Apply elects the first replica of a changed list, so that replica must be able to lead.
 	isAliveButCannotLead := wouldLead.Alive && !wouldLead.ReplicaState(p).CanLead()
 	cannotBeElected := isAliveButCannotLead && !slices.Equal(list, p.Target())
-	isLedByDemoted := topo.broker(p.Leader).demoted || topo.broker(leaderAfterMove(topo, p)).demoted
-	// A broker whose leaders = false is outside of the scope keeps its leaders, but a pin must not give it new ones.
-	givesLeaderBack := wouldLead.demotedOutsideScope && wouldLead.ID != topo.firstAlive(p.Target())
-	needsOtherLeader := isLedByDemoted || prefersDemoted(topo, list) || givesLeaderBack || cannotBeElected
+	needsOtherLeader := violatesDemotion(topo, p, list) || cannotBeElected
 	if !needsOtherLeader || topo.namesUnregistered(list) {
 		return list
 	}
@@ -151,6 +147,19 @@ func withAllowedLeader(topo *topology, p *state.Partition, list []state.BrokerID
 		return list // No replica qualifies, or the best one is first already.
 	}
 	return ledBy(topo, list, list[i])
+}
+
+// violatesDemotion reports whether a broker with leaders = false leads a partition, or would lead it with the given
+// replica list.
+func violatesDemotion(topo *topology, p *state.Partition, list []state.BrokerID) bool {
+	isLedByDemoted := topo.broker(p.Leader).demoted || topo.broker(leaderAfterMove(topo, p)).demoted
+	if isLedByDemoted || prefersDemoted(topo, list) {
+		return true
+	}
+	// A broker whose leaders = false is outside of the scope keeps its leaders, but must not get new ones.
+	wouldLead := topo.broker(topo.firstAlive(list))
+	isFirstAlready := wouldLead.ID == topo.firstAlive(p.Target())
+	return wouldLead.demotedOutsideScope && !isFirstAlready
 }
 
 // indexOfFallbackLeader chooses a leader from a list in which no broker is fit to lead. It prefers a replica that

@@ -20,8 +20,8 @@ type layout struct {
 	logdirs.Broker
 	owner *brokerModel
 	use   diskUse
-	// choosesDirs is set if the broker runs, and has several log dirs or a draining one. Only then can a replica
-	// need another log dir, so only then does Broker.Replicas list the existing replicas besides the new ones.
+	// choosesDirs is set if the broker runs, and has several log dirs or a draining one. Otherwise no replica can
+	// change its log dir, so Broker.Replicas lists only the new replicas.
 	choosesDirs bool
 	// present has the content of each log dir before the plan, indexed like Dirs.
 	present []dirContent

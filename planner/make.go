@@ -253,7 +253,8 @@ type Options struct {
 	Ours func(tp state.TopicPartition, target []state.BrokerID) bool
 	// OursIsIncomplete means that ballast may also have started moves for which Ours is false.
 	OursIsIncomplete bool
-	// InheritedCopies has plans.RunningMove.Inherited for each of ballast's running moves, unless that list is empty.
+	// InheritedCopies has the new replicas that ballast's running moves got from earlier moves. A move without any has
+	// no entry. See plans.RunningMove.Inherited.
 	InheritedCopies map[state.TopicPartition][]state.BrokerID
 	// OursInLogDir is like Ours for a move between log dirs.
 	OursInLogDir func(state.AlterLogDir) bool

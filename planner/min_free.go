@@ -87,19 +87,21 @@ func (d overfilledDir) describe() string {
 }
 
 // causesThatCanWait returns, for each copy of a move that is not urgent, the address of the declaration causing it.
-// A copy is urgent if it replaces an offline replica, restores writes, or relieves a disk that is about to fill.
 // The result is nil if the move needs no space.
+//
+// If the move removes offline replicas, only the copies that replace them are urgent. With broker 3 dead and broker 2
+// draining, [1 2 3] -> [1 4 5] has one urgent copy and one that can wait. Any other move is urgent as a whole if it is
+// an emergency: it restores writes, or relieves a disk that is about to fill.
 func causesThatCanWait(c *clusterModel, m *move) []plans.Address {
 	a := m.assignment
 	p := &m.topic.live.Partitions[a.Partition]
 	removed := state.Without(a.StartsFrom(), a.After)
 	removedOnline := c.online(p, removed)
 	removedOffline := state.Without(removed, removedOnline)
-	// Each offline replica that the move removes makes one of its copies a repair.
 	copies := len(m.To)
 	onlyRepairs := copies <= len(removedOffline)
-	isOtherEmergency := len(removedOffline) == 0 && m.Urgency().IsEmergency()
-	if m.Space() == 0 || onlyRepairs || isOtherEmergency {
+	isUrgentAsWhole := len(removedOffline) == 0 && m.Urgency().IsEmergency()
+	if m.Space() == 0 || onlyRepairs || isUrgentAsWhole {
 		return nil
 	}
 	// A copy that replaces an offline replica is charged to that replica's broker.

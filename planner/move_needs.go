@@ -90,17 +90,17 @@ func (sim *simulation) relieveDisksFirst(c *clusterModel) {
 	}
 	for _, d := range sim.filling {
 		slices.SortStableFunc(d.moves, func(a, b *move) int { return cmp.Compare(a.Bytes, b.Bytes) })
-		lacking := d.UsedAt(horizon) - d.Capacity
+		excessBytes := d.UsedAt(horizon) - d.Capacity
 		fullInSeconds := max(1, int64(d.fullIn.Seconds())) // 0 would mean that the disk does not fill.
 		for _, m := range d.moves {
-			if lacking < 0 {
+			if excessBytes < 0 {
 				break
 			}
 			// DiskFullIn makes a move urgent. It may already be set for a disk that fills sooner.
 			if m.DiskFullIn == 0 {
 				m.DiskFullIn = fullInSeconds
 			}
-			lacking -= m.Space()
+			excessBytes -= m.Space()
 		}
 	}
 	slices.SortStableFunc(sim.moves, func(a, b *move) int { return schedule.Compare(&a.Move, &b.Move) })
@@ -174,8 +174,8 @@ func (sim *simulation) lateRelief() (late []findings.LateRelief) {
 		byEnd := func(a, b *move) int { return cmp.Compare(ended[a], ended[b]) }
 		for _, m := range slices.SortedStableFunc(slices.Values(d.moves), byEnd) {
 			if isFull(ended[m]) {
-				isFullAfter := func(seconds int) bool { return isFull(duration(float64(seconds))) }
-				firstFullSecond := sort.Search(int(ended[m].Seconds()), isFullAfter)
+				isFullAtSecond := func(seconds int) bool { return isFull(duration(float64(seconds))) }
+				firstFullSecond := sort.Search(int(ended[m].Seconds()), isFullAtSecond)
 				fullIn := duration(float64(firstFullSecond))
 				late = append(late, findings.LateRelief{Disk: d.Disk, FullIn: fullIn, RelievedIn: ended[m]})
 				break

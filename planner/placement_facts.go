@@ -170,7 +170,7 @@ func isStuckForUnknownRack(c *clusterModel, t *topicModel, partition int, b *bro
 	if !t.planned() || !t.startsMoves() {
 		return false
 	}
-	// Frozen does not say why the list must stay. If the list has this broker, the unknown rack is taken as the cause.
+	// The reason why a partition is Frozen is not recorded. If it has a replica on b, assume that b is the reason.
 	return t.rules.Partitions[partition].Frozen && slices.Contains(t.after[partition], b.ID)
 }
 
@@ -262,8 +262,8 @@ func requiredByDomain(topo *topology, topics []*topicModel) []int {
 		}
 		rules := placement.Topic{RackSpread: t.rules.RackSpread, PerRack: t.rules.PerRack}
 		if rules.RackSpread == placement.SpreadDistinct {
-			// The bounds of a distinct spread have no minimum to count. Those of an even spread have one, and allow
-			// the same placements.
+			// A distinct spread sets no minimum for a rack, so there would be nothing to count. An even spread sets
+			// one, and allows the same placements.
 			rules.RackSpread = placement.SpreadEven
 		}
 		unpinned := len(t.after) - len(t.want.Replicas.Pin)

@@ -172,9 +172,8 @@ func hasUnknownShares(c *clusterModel, want *config.Topic) bool {
 }
 
 // siteHasUnusableRack reports whether the cluster has sites, and a whole rack is unusable for now. The rack may be
-// down, or wait for a drain outside of the scope. The other racks of its site could then hold more replicas of a
-// partition. An even spread over brokers would move replicas there, but such a temporary state must not start
-// moves.
+// down, or wait for a drain outside of the scope. Meanwhile, the bounds of the other racks in its site can be wider.
+// Evening out the topic's replicas would then move some to these racks, and a temporary state must not start moves.
 func (in *topicInput) siteHasUnusableRack() bool {
 	c := in.cluster
 	return len(c.sites) > 0 && slices.ContainsFunc(c.brokers, func(b brokerModel) bool {
@@ -309,12 +308,13 @@ func (in *topicInput) existing(live *state.Partition, pinned bool) placement.Par
 	c := in.cluster
 	p := in.startingPoint(live, pinned)
 	waitsForUnknownRack := slices.ContainsFunc(p.Replicas, in.lacksRackOf) && !in.overrulesUnknownRack(live, &p)
-	isBlocked := !pinned && (waitsForUnknownRack || slices.ContainsFunc(p.Replicas, in.staysCordoned))
+	waitsForRackOrCordon := !pinned && (waitsForUnknownRack || slices.ContainsFunc(p.Replicas, in.staysCordoned))
+
 	var canChange bool
-	if in.topic.choosesOrder() || in.topic.choosesBrokers(live.ID) {
-		canChange = !isBlocked
+	if followsRules := in.topic.choosesOrder() || in.topic.choosesBrokers(live.ID); followsRules {
+		canChange = !waitsForRackOrCordon
 	} else {
-		// The topic's own rules start no change here, so only a replica that must leave its broker does.
+		// The topic's rules start no change here. The partition changes only if a replica must leave its broker.
 		mustLeave := func(at int16) bool { return in.mustLeave(live, c.brokers[at].ID) }
 		canChange = slices.ContainsFunc(p.Replicas, mustLeave)
 	}
@@ -324,18 +324,33 @@ func (in *topicInput) existing(live *state.Partition, pinned bool) placement.Par
 		p.Frozen = true
 		p.Replicas = c.indexes(unmovedList(c.topology, in.topic, live))
 	}
-	for _, at := range p.Replicas {
-		b := &c.brokers[at]
-		leavesCordon := b.Cordoned && in.topic.leavesCordons[live.ID]
-		if in.staysOn(b, live.ID) && !leavesCordon {
-			p.Stays = append(p.Stays, at)
+
+	p.Stays = in.stayingReplicas(live.ID, p.Replicas)
+	p.Movable = !waitsForRackOrCordon && in.allowsBalanceMove(live, &p)
+	return p
+}
+
+// stayingReplicas returns the replicas that can stay although their brokers are not eligible.
+func (in *topicInput) stayingReplicas(partition int32, replicas []int16) (staying []int16) {
+	for _, at := range replicas {
+		b := &in.cluster.brokers[at]
+		leavesCordon := b.Cordoned && in.topic.leavesCordons[partition]
+		if in.staysOn(b, partition) && !leavesCordon {
+			staying = append(staying, at)
 		}
 	}
-	onCordoned := slices.ContainsFunc(p.Stays, func(at int16) bool { return c.brokers[at].Cordoned })
+	return staying
+}
+
+// allowsBalanceMove reports whether an existing partition is in a state in which the balance block can move it.
+// p.Stays must already be set.
+func (in *topicInput) allowsBalanceMove(live *state.Partition, p *placement.Partition) bool {
+	staysOnCordoned := slices.ContainsFunc(p.Stays, func(at int16) bool { return in.cluster.brokers[at].Cordoned })
 	hasLeader := p.Leader >= 0
-	canMove := !isBlocked && !onCordoned && hasLeader && !live.InFlight()
-	p.Movable = canMove && in.balance != nil && isMeasured(live, in.balance.Measures...)
-	return p
+	if staysOnCordoned || !hasLeader || live.InFlight() {
+		return false
+	}
+	return in.balance != nil && isMeasured(live, in.balance.Measures...)
 }
 
 // startingPoint returns an existing partition with the replicas that placement starts from. It also sets the wanted
@@ -366,8 +381,8 @@ func (in *topicInput) startingPoint(live *state.Partition, pinned bool) placemen
 			p.Lost = append(p.Lost, at)
 		}
 	}
-	// Placement must not add an offline replica again that withoutSurplusOffline has removed above. It would be the
-	// same replica on the same failed disk.
+	// The offline replicas that withoutSurplusOffline has removed count as lost too. Otherwise placement could choose
+	// one of their brokers again, and so keep the same replica on the same failed disk.
 	for _, id := range state.Without(live.Offline, replicas) {
 		if slices.Contains(live.Target(), id) {
 			p.Lost = append(p.Lost, c.broker(id).index)
@@ -394,9 +409,10 @@ func (in *topicInput) lacksRackOf(at int16) bool {
 	return needsRacks && b.hasUnknownRack() && !b.drains
 }
 
-// overrulesUnknownRack reports whether a partition must get a new replica although an existing replica's rack is
-// unknown. It must if the new replica replaces a lost one, or restores writes. The partition then follows rack_spread =
-// "keep", which is close enough to an even spread. A stricter rule is never overruled.
+// overrulesUnknownRack reports whether a partition's change is too urgent to wait until the racks of all its replicas
+// are known. The change is urgent if it replaces a lost replica, or restores writes. The partition is then placed as
+// with rack_spread = "keep". That is close enough to an even spread, but the rules "distinct" and per_rack are never
+// overruled.
 func (in *topicInput) overrulesUnknownRack(live *state.Partition, p *placement.Partition) bool {
 	if in.rules.RackSpread != placement.SpreadEven && in.rules.RackSpread != placement.SpreadNone {
 		return false
@@ -427,9 +443,10 @@ func (in *topicInput) staysOn(b *brokerModel, partition int32) bool {
 	return !in.topic.choosesBrokers(partition) && !in.cluster.allows(in.want, b)
 }
 
-// relaxedBounds returns the bounds of the topic's rack rule, widened to include a partition's present replicas. With
-// these bounds, the spread over racks cannot get worse, and no replica is copied only to improve it. A replica that
-// must move anyway goes to the site that has too few replicas, if the racks allow that.
+// relaxedBounds returns the bounds for a partition that can move although the plan does not apply its rack rule, as in
+// a drain. They are the rule's bounds, widened to allow the present replicas. For example, if the rule allows one
+// replica in each rack and rack a has two, rack a can keep both. So the spread over racks cannot get worse, and no
+// replica is copied only to improve it.
 func (in *topicInput) relaxedBounds(p *placement.Partition) []placement.Bound {
 	topo := in.cluster.topology
 	eligible, eligibleIn := topo.eligibleFor(p, &in.rules), in.eligibleIn
@@ -441,13 +458,14 @@ func (in *topicInput) relaxedBounds(p *placement.Partition) []placement.Bound {
 	if len(topo.sites) == 0 || in.rules.RackSpread == placement.SpreadPerRack {
 		return bounds
 	}
-	best := evenestSpread(topo, p, eligible)
-	allowsBest := slices.EqualFunc(bounds, best, placement.Bound.Allows)
-	if allowsBest {
-		// Widen the sites' bounds only as far as the best spread needs. Sites come after the racks among the domains.
-		firstSite := topo.domains.NoRack() + 1
-		boundsForBest := widenToInclude(strict, best)
-		copy(bounds[firstSite:], boundsForBest[firstSite:])
+	// A replica that must move anyway should go to the site that has too few. So the sites' bounds are widened only for
+	// the evenest spread that needs no extra copy, unless that spread breaks the bounds above.
+	evenest := spreadWithFewestMoves(topo, p, eligible)
+	evenestIsAllowed := slices.EqualFunc(bounds, evenest, placement.Bound.Allows)
+	if evenestIsAllowed {
+		firstSite := topo.domains.NoRack() + 1 // Sites come after the racks among the domains.
+		boundsForEvenest := widenToInclude(strict, evenest)
+		copy(bounds[firstSite:], boundsForEvenest[firstSite:])
 	}
 	return bounds
 }

@@ -12,9 +12,7 @@ import (
 // configuration. It returns their diagnostics. Make already evaluates the policies for its own plan.
 func CheckPolicies(d *config.Desired, p *plans.Plan, s *state.Snapshot) []diag.Diagnostic {
 	c := newClusterModel(d, s)
-	// Like Make, skip the updates of topics that d does not declare, but only if the plan was made from d. Otherwise d
-	// may consist of nothing but policies, and every update would be skipped. The digest alone does not prove where
-	// the plan comes from, so d must also ask for all of its changes.
+	// The digest alone does not prove that the plan was made from d, so d must also ask for all of the plan's changes.
 	isOwnPlan := p.Config.Digest == d.Digest && Undeclared(d, p) == ""
 	var topics []*topicModel
 	isChanged := map[string]bool{}
@@ -22,6 +20,8 @@ func CheckPolicies(d *config.Desired, p *plans.Plan, s *state.Snapshot) []diag.D
 		change := &p.Changes[i]
 		isChanged[change.Topic] = true
 		want := d.Topic(change.Topic)
+		// Like Make, skip the update of an undeclared topic. For a plan from another configuration, skip nothing: d
+		// may have only policies and no topics, and then no update would be checked.
 		isExempt := isOwnPlan && want == nil && change.Action == plans.Update
 		if !isExempt {
 			topics = append(topics, &topicModel{name: change.Topic, live: s.Topic(change.Topic), want: want, change: change})

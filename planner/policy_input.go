@@ -32,9 +32,10 @@ func addPolicyFailures(c *clusterModel, topics []*topicModel, p *plans.Plan, aft
 	r.list = append(r.list, evaluatePolicies(c, topics, p, r.list, after)...)
 }
 
-// isSubjectToPolicies reports whether policies check a topic. They check every declared topic in the scope. They check
-// other declared topics and absent topics only if the plan changes them. A declared topic also changes if it inherits
-// a new broker default. They skip topics with errors.
+// isSubjectToPolicies reports whether policies check a topic. They skip topics with errors, and otherwise check:
+//   - every declared topic in the scope,
+//   - any other declared or absent topic that the plan changes, and
+//   - any existing declared topic that inherits a new broker default.
 func isSubjectToPolicies(c *clusterModel, t *topicModel, p *plans.Plan) bool {
 	isDeclaredInScope := t.role == roleDeclared
 	hasBlock := c.config.Topic(t.name) != nil
@@ -140,7 +141,8 @@ func policyEdits(p *plans.Plan) *config.PolicyEdits {
 }
 
 // evaluateForTopic returns the diagnostics of a policy for one topic. A failure that the topic had before is only
-// a warning, unless the plan deletes the topic or changes a value that the condition reads.
+// a warning, unless the plan deletes the topic or changes a value that the condition reads. If the topic is
+// outside of the scope and failed before, nothing is reported.
 func evaluateForTopic(
 	c *clusterModel, t *topicModel, policy *config.Policy, input config.PolicyInput, scope plans.Scope,
 ) []diag.Diagnostic {

@@ -23,7 +23,7 @@ type postponement struct {
 }
 
 // suggestPostponement returns what to leave out of a plan whose only error is a lack of disk space. It returns the
-// zero value for any other plan, and if all copies can wait.
+// zero value for any other plan, and for a plan that has no urgent repair.
 func suggestPostponement(c *clusterModel, topics []*topicModel, p *plans.Plan, sim *simulation) postponement {
 	errs := lists.Filter(p.Diagnostics, diag.IsError)
 	if len(errs) != 1 || errs[0].Code != diskFull {

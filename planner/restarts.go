@@ -111,7 +111,8 @@ func needsBroker(topo *topology, t *topicModel, p *state.Partition, b *brokerMod
 	isInShorterList := isInNew && len(after) < len(before)
 	switch {
 	case t.rules.Partitions[p.ID].Urgent:
-		// An urgent partition that adds replicas goes ahead, because its copies go to live brokers.
+		// An urgent partition copies only to live brokers, so a change with a copy never waits. A change without a copy
+		// waits if it shortens the list and keeps the restarting broker.
 		addsNoReplica := state.CountWithout(after, before) == 0
 		return isInShorterList && addsNoReplica
 	case getsCopy, isInShorterList:
@@ -132,7 +133,7 @@ func needsBroker(topo *topology, t *topicModel, p *state.Partition, b *brokerMod
 }
 
 // costsRack reports whether a new list spans fewer racks than it could: it loses a rack, or adds a replica without
-// adding a rack.
+// adding a rack. For example, replicas in the racks [a b] that become [a b b] could have spanned three racks.
 func costsRack(topo *topology, before, after []state.BrokerID) bool {
 	countRacks := func(list []state.BrokerID) int {
 		return len(lists.SortedUnique(lists.Map(list, func(id state.BrokerID) string { return topo.broker(id).Rack })))

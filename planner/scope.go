@@ -126,7 +126,7 @@ func DiagnosticsIn(scope plans.Scope, d *config.Desired, diags []diag.Diagnostic
 }
 
 // affectedBy returns the addresses whose errors stop a plan with a limited scope. These are the scope's own
-// addresses, their teams, and the blocks of their principals in the top folder.
+// addresses and their teams. For a team's principal, they also include the same principal's block in the top folder.
 func affectedBy(d *config.Desired, scope plans.Scope) plans.Scope {
 	if d == nil || !scope.Limited {
 		return scope

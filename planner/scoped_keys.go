@@ -64,7 +64,7 @@ func limitToKeys(scope plans.Scope, t *topicModel) {
 	t.want = &want
 }
 
-// changesConfig reports whether the scope has a config of the topic.
+// changesConfig reports whether the topic's config with the given name is in the scope.
 func (t *topicModel) changesConfig(name string) bool { return t.keys == nil || t.keys.configs[name] }
 
 // changesFactor reports whether an existing partition gets the declared replication factor, if there is one.

@@ -112,8 +112,8 @@ func checkDiskSpace(c *clusterModel, disks *diskPlan, sim *simulation, r *diagno
 // space.
 func failDiskFull(c *clusterModel, disks *diskPlan, sim *simulation, r *diagnostics) {
 	first := disks.blocked[0]
-	blocksFirst := func(l *layout) bool { return &l.Broker == first.Disks.BlockedBy }
-	full := disks.layouts[slices.IndexFunc(disks.layouts, blocksFirst)]
+	lacksSpaceForFirst := func(l *layout) bool { return &l.Broker == first.Disks.BlockedBy }
+	full := disks.layouts[slices.IndexFunc(disks.layouts, lacksSpaceForFirst)]
 	var bytes int64
 	var names []state.TopicPartition
 	for _, m := range sim.copiesTo(full.owner) {

@@ -37,7 +37,8 @@ func drainedWithoutBlock(c *clusterModel, p *plans.Plan) (names []string) {
 		return slices.Contains(a.Reasons, plans.ReasonDrain) || slices.Contains(a.Reasons, plans.ReasonDead)
 	}
 	for i := range p.Changes {
-		if change := &p.Changes[i]; !c.declared.Mentions(change.Topic) && slices.ContainsFunc(change.Assignments, drains) {
+		change := &p.Changes[i]
+		if !c.declared.Mentions(change.Topic) && slices.ContainsFunc(change.Assignments, drains) {
 			names = append(names, change.Topic)
 		}
 	}

@@ -119,8 +119,8 @@ func withInheritedCopies(s *state.Snapshot, inherited map[state.TopicPartition][
 }
 
 // revertsDrain reports whether the plan cancels one of ballast's running moves, because the drain behind that move is
-// called off with drain = false. That must hold for every broker that the move removes. All old replicas must also be
-// in sync, and able to stay.
+// called off. Every broker that the move removes must have drain = false, and all old replicas must be in sync and
+// able to stay.
 func revertsDrain(c *clusterModel, t *topicModel, p *state.Partition) bool {
 	changesFactor := len(p.Adding) != len(p.Removing)
 	if !c.ownsMove(t, p) || changesFactor {
@@ -167,16 +167,16 @@ func withoutRevertedDrain(c *clusterModel, t *topicModel, p *state.Partition) *s
 	return &reverted
 }
 
-// markOwnCordons says in the broker table which cordons belong to a declared drain, and which of them
-// apply must lift for its demotions.
+// markOwnCordons says in the broker table which cordons belong to a declared drain, and which of them apply can lift
+// for its demotions. A demotion submits a reordered list, and Kafka refuses a list that names a cordoned broker.
 func markOwnCordons(c *clusterModel, p *plans.Plan) {
 	for i := range p.Brokers {
 		row, b := &p.Brokers[i], &c.brokers[i]
 		_, supportsCordon := b.Config[state.CordonConfig]
 		maySupportCordon := supportsCordon || b.Config == nil // The configs are unknown while it is down, for instance.
 		row.KeepsCordon = c.declared.DeclaredBroker(b.ID).Drain && maySupportCordon
-		// A cordon that this plan sets counts too. A run can postpone its demotions and set the cordon first. The run
-		// that resumes the plan must then lift that cordon.
+		// The broker may also get its cordon from this plan. If a run sets the cordon but postpones its demotions, the
+		// run that resumes the plan must lift the cordon.
 		mayBeCordoned := b.Cordoned || row.Cordons != nil
 		reordersIt := func(s plans.Step) bool { return s.Reorders(b.ID) }
 		row.LiftsCordon = row.KeepsCordon && mayBeCordoned && slices.ContainsFunc(p.Steps, reordersIt)

@@ -24,8 +24,8 @@ type topicModel struct {
 	want *config.Topic
 	// absent is nil unless the topic has an absent_topic block.
 	absent *config.AbsentTopic
-	// isJournal is set for ballast's journal. It follows the rules for undeclared topics, but also leaves draining
-	// brokers if there are no such rules. The balance block neither counts it nor moves it.
+	// isJournal is set for ballast's journal. It follows the rules for undeclared topics. If no rule applies, it
+	// still leaves draining brokers. The balance block neither counts it nor moves it.
 	isJournal bool
 	// outOfScope is set if the topic's declaration is outside of the scope.
 	outOfScope bool
@@ -233,8 +233,9 @@ func (t *topicModel) factor() int {
 	return t.live.UsualFactor()
 }
 
-// newFactor returns the replication factor of new partitions. If no declared factor applies, it is
-// that of partition 0, as Kafka demands.
+// newFactor returns the replication factor of new partitions. Kafka demands that they have as many replicas as
+// partition 0. So the result is the factor that partition 0 has after the plan: the declared factor, or else the length
+// of its pin, or else its present number of replicas.
 func (t *topicModel) newFactor() int {
 	if t.want == nil {
 		return t.factor()

@@ -191,8 +191,8 @@ func (t *topology) alive(list []state.BrokerID) []state.BrokerID {
 	return out
 }
 
-// eligibleFor returns those of a topic's eligible brokers that one of its partitions can use. They include
-// restarting brokers, unless the partition is urgent.
+// eligibleFor returns the brokers that partition p can use: all eligible brokers of its topic, including restarting
+// ones. An urgent partition can use only the eligible brokers that are alive.
 func (t *topology) eligibleFor(p *placement.Partition, rules *placement.Topic) []int16 {
 	if !p.Urgent {
 		return rules.Eligible
@@ -235,8 +235,8 @@ func (t *topology) countByDomain(indexes []int16) []int16 {
 	return counts
 }
 
-// online returns those of a partition's replicas in a list that can be in sync: their broker is
-// alive, and their log dir has not failed.
+// online returns the brokers of a list whose replica of p can be in sync: the broker is alive, and the replica's
+// log dir has not failed.
 func (t *topology) online(p *state.Partition, list []state.BrokerID) []state.BrokerID {
 	isOffline := func(id state.BrokerID) bool { return !t.broker(id).ReplicaState(p).Online() }
 	return slices.DeleteFunc(slices.Clone(list), isOffline)

@@ -126,8 +126,8 @@ func siteAdvice(d *config.Desired, given string) string {
 	return fmt.Sprintf(" %q is a site: list its racks instead, or name it in leaders.sites.", given)
 }
 
-// canAwaitRack reports whether a topic can wait for a rack that the cluster does not show. For that, a broker of
-// unknown rack must be down, and the topic must need no new replicas until the broker is back.
+// canAwaitRack reports whether a topic can wait for a rack that the cluster does not show. If a broker is down and its
+// rack is unknown, it may be in the missing rack. The topic can wait for that broker if it needs no new replicas.
 func canAwaitRack(topo *topology, t *topicModel) bool {
 	keepsCounts := t.live != nil && t.partitionCount() == len(t.live.Partitions) && t.factor() == t.live.UsualFactor()
 	hasLostReplicas := func(b brokerModel) bool { return b.dead && t.live.HasReplicasOn(b.ID) }

@@ -42,8 +42,8 @@ func (h hindrance) exists() bool { return h.state != "" }
 // partitionJudge returns what keeps an existing partition from following one declaration.
 type partitionJudge func(*topicModel, *state.Partition) hindrance
 
-// unmetPartitions returns an entry for each hindrance that the function judge finds among the existing partitions of
-// some topics. The argument problem is a format with one %s, for the names of the partitions.
+// unmetPartitions calls judge for each existing partition of the topics. Partitions with the same hindrance share one
+// entry. The argument problem is a format with one %s, for the names of the partitions.
 func unmetPartitions(key plans.Key, problem string, topics []*topicModel, judge partitionJudge) []plans.Unmet {
 	var found []hindrance
 	partitions := map[hindrance][]state.TopicPartition{}
@@ -297,8 +297,9 @@ func judgeDrain(c *clusterModel, b *brokerModel, t *topicModel, p *state.Partiti
 	return hindrance{}
 }
 
-// isExcluded reports whether the unmanaged block keeps a topic on a broker that drains. Unlike isOnExcludeList, it
-// goes by the topic's role, whichever setting has led to that role.
+// isExcluded reports whether the plan leaves a topic on draining brokers on purpose. For example, the topic is
+// undeclared, and the unmanaged block gives it neither rules nor a drain. The topic need not match unmanaged.exclude:
+// isOnExcludeList checks that.
 func (t *topicModel) isExcluded() bool {
 	return len(t.errors) == 0 && (t.role == roleUnmanaged || t.role == roleLeavesDead)
 }
@@ -327,8 +328,9 @@ func judgeLastPlace(c *clusterModel, b *brokerModel, t *topicModel, p *state.Par
 	return judgeSuccessors(c, t, p)
 }
 
-// judgePromotion keeps a merged leaders = true pending while broker b cannot take over a partition that it follows.
-// Either one of the partition's brokers restarts, or b lags. Otherwise no later job would give b its leaders back.
+// judgePromotion keeps a merged leaders = true pending, so that a later job can give broker b its leaders back. The
+// change stays pending while b follows a partition but cannot take it over, because b lags or because a broker of the
+// partition restarts.
 func judgePromotion(c *clusterModel, b *brokerModel, t *topicModel, p *state.Partition) hindrance {
 	after := t.after[p.ID]
 	restartingAt := slices.IndexFunc(after, func(id state.BrokerID) bool { return c.broker(id).isRestarting() })

@@ -164,8 +164,8 @@ func checkValueRefusals(c *plans.ValueChange, b *config.ValueBlock, refusal stri
 	}
 }
 
-// checkOverridesFirst refuses a default that would delete records of topics which declare their own value, but still
-// inherit the default. The allow_data_loss of the defaults block only covers the topics that are meant to inherit.
+// checkOverridesFirst refuses a default that would delete records of a topic whose own value is declared, but not
+// applied yet. The allow_data_loss of the defaults block only covers the topics that are meant to inherit.
 func checkOverridesFirst(d *config.Desired, c *plans.ValueChange, b *config.ValueBlock, r *diagnostics) {
 	for _, v := range c.Values {
 		topicKey := c.Kind().Key(v.Name).Topic
@@ -255,9 +255,11 @@ func valuesAfter(before map[string]string, edits []plans.ValueEdit) map[string]s
 	return after
 }
 
-// withDefaults returns a topic after a change of the defaults. The topic's own overrides stay. A value that it inherits
-// from a per-broker config is replaced. That value holds only on the broker that described the topic, and the other
-// brokers can still use the new default.
+// withDefaults returns a topic after a change of the defaults. The topic's own overrides stay, and the new default
+// replaces an inherited value.
+//
+// It even replaces a value from a per-broker config. For example, the topic shows the retention that broker 1 sets for
+// itself, because broker 1 described the topic. The replicas on brokers 2 and 3 can still get the new default.
 func withDefaults(t state.Topic, c *plans.ValueChange) state.Topic {
 	t.Config = maps.Clone(t.Config)
 	for _, v := range c.Values {

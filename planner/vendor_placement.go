@@ -52,8 +52,8 @@ func parseConstraint(t *topicModel) (constraint rackConstraint, hasObservers boo
 }
 
 // bounds returns how many replicas a partition can have in each rack: as many as now, as many as the constraint
-// requires, or any number in between. These bounds start no move, and allow no move away from the constraint. It
-// returns nil if rf replicas do not fit.
+// requires, or any number in between. If a rack has 1 replica and should have 3, its bounds are 1 to 3. So the bounds
+// start no move, and allow no move away from the constraint. The result is nil if rf replicas do not fit.
 func (constraint rackConstraint) bounds(topo *topology, replicas []int16, rf int16) []placement.Bound {
 	bounds := topo.domains.Unbounded(rf)
 	var total placement.Bound
@@ -91,7 +91,8 @@ func checkVendorConstraint(topo *topology, t *topicModel) bool {
 		}
 		bounds := constraint.bounds(topo, topo.indexes(before), int16(len(after)))
 		_, breaksBounds := brokenBound(topo, bounds, after, len(after))
-		// Nil bounds mean that the number of replicas does not fit. But without racks, no number would fit.
+		// Nil bounds mean that the number of replicas does not fit. A cluster without racks always gets nil bounds,
+		// so they say nothing there.
 		hasWrongFactor := bounds == nil && len(topo.racks) > 0
 		if (breaksBounds || hasWrongFactor) && !state.SameSet(before, after) {
 			t.reject("placement_constraint", t.source(""),

@@ -82,7 +82,8 @@ func remainingDifference(c *clusterModel, t *topicModel, end *state.Topic) strin
 }
 
 // onlyElectsLagging reports whether a change does nothing but elect replicas that lagged before the plan. The
-// replay assumes that they catch up during a move, but the plan cannot rely on that and so has no such election.
+// replay assumes that they catch up during a move, so planning again would elect them. The plan cannot rely on that,
+// and is right to leave these elections out.
 func onlyElectsLagging(topo *topology, t *topicModel, change *plans.Change) bool {
 	electsLagging := func(a plans.Assignment) bool {
 		isElection := slices.Equal(a.Before, a.After) && int(a.Partition) < len(t.livePartitions())

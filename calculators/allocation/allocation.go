@@ -22,8 +22,8 @@ type Request struct {
 	// exist. Its ReplicationFactor is used only for a new topic.
 	Topic     config.Topic
 	Allocator Allocator
-	// Start is the start index of the classic allocator. Nil means 0 for a new topic. For an existing one, nil
-	// means the index of partition 0's preferred leader.
+	// Start is where the classic allocator starts in its list of brokers. If it is nil, a new topic starts at
+	// index 0, and an existing topic starts at the index of partition 0's preferred leader.
 	Start *int
 	// Shift is the replica shift of the classic allocator. Nil means the same as the start index.
 	Shift *int

@@ -113,8 +113,8 @@ type Figures struct {
 // Draws summarizes many random placements by Kafka's allocator.
 type Draws struct {
 	Count int `json:"count"`
-	// MostReplicas is the range, over all draws, of the replicas on the fullest broker. MostLeaders is the
-	// same for leaders.
+	// MostReplicas says how many replicas the fullest broker has, in the best draw and in the worst one.
+	// MostLeaders is the same for leaders.
 	MostReplicas Span `json:"most_replicas_per_broker"`
 	MostLeaders  Span `json:"most_leaders_per_broker"`
 	// EvenLeaders counts the draws in which the brokers' numbers of leaders differ by at most one.

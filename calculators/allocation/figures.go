@@ -25,10 +25,10 @@ func loadsOf(partitions replicas) map[state.BrokerID]Load {
 	return out
 }
 
-// figures returns how even a placement is. The argument topic has the existing partitions, followed by the new ones.
-func figures(r *Request, d *Document, topic replicas) *Figures {
-	f := measureBalance(d.Brokers, loadsOf(topic))
-	newPartitions := topic[d.Existing:]
+// figures returns how even a placement is. The placement has the existing partitions, followed by the new ones.
+func figures(r *Request, d *Document, placement replicas) *Figures {
+	f := measureBalance(d.Brokers, loadsOf(placement))
+	newPartitions := placement[d.Existing:]
 	f.UnevenRacks = unevenRacks(d.Brokers, newPartitions, r.Desired.Sites.Of)
 	var others replicas
 	for i := range r.Snapshot.Topics {
@@ -37,7 +37,7 @@ func figures(r *Request, d *Document, topic replicas) *Figures {
 		}
 	}
 	if len(others) > 0 {
-		all := measureBalance(d.Brokers, loadsOf(append(others, topic...)))
+		all := measureBalance(d.Brokers, loadsOf(append(others, placement...)))
 		f.AllReplicas = &all.Replicas
 		f.AllLeaders = &all.Leaders
 	}

@@ -12,8 +12,8 @@ import (
 // Topic returns the topic that `ballast allocate` and `ballast size` calculate with. That is its declaration,
 // or else the defaults for its name. If name is "", it makes up an unused name.
 //
-// The replication factor is the first of these that is not 0: the argument factor, the declared
-// one, the live one, and 3. Topic fails if the topic's name is invalid.
+// If factor is 0, the replication factor comes from the configuration, or else from the live topic, or else it is 3.
+// Topic fails if the topic's name is invalid.
 func Topic(d *config.Desired, snap *state.Snapshot, name string, factor int) (config.Topic, error) {
 	if name == "" {
 		name = "new-topic"

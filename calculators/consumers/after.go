@@ -21,7 +21,8 @@ func After(s *state.Snapshot, p *plans.Plan) *state.Snapshot {
 		}
 	}
 	for _, t := range s.Topics {
-		if c := changes[t.Name]; c.Action != plans.Delete {
+		c := changes[t.Name] // If the plan leaves the topic alone, this is the zero Change, which changes nothing.
+		if c.Action != plans.Delete {
 			out.Topics = append(out.Topics, withChange(t, c))
 		}
 	}

@@ -135,7 +135,8 @@ const maxRebalances = 20
 func (g *indexedGroup) cooperative() (owners []int, rebalances int) {
 	for rebalances = 1; ; rebalances++ {
 		owners = g.sticky()
-		again := g.withhold(owners)
+		again := g.revokesAny(owners)
+		g.withhold(owners)
 		if !again || rebalances == maxRebalances {
 			return owners, rebalances
 		}
@@ -151,24 +152,36 @@ func (g *indexedGroup) cooperative() (owners []int, rebalances int) {
 	}
 }
 
-// withhold leaves each partition that changes its owner unassigned for this rebalance. It reports
-// whether another rebalance follows, which happens if any member has to give up a partition.
-func (g *indexedGroup) withhold(owners []int) (again bool) {
-	again = g.hasStaleClaims // A member must give up a partition that no longer exists, or has no subscribers.
-	// Several members can claim one partition, for example if one has missed a rebalance. If all members subscribe to
-	// the same topics, Kafka takes only the latest claimant for the present owner. Otherwise, any claimant will do.
-	onlyLatestClaimCounts := g.sameSubscriptions()
+// revokesAny reports whether a member has to give up a partition that it claims. That triggers another rebalance.
+func (g *indexedGroup) revokesAny(owners []int) bool {
+	if g.hasStaleClaims {
+		return true
+	}
 	for p, claimants := range g.claims {
-		newOwner := owners[p]
-		mustGiveUp := func(m int) bool { return m != newOwner }
-		again = again || slices.ContainsFunc(claimants, mustGiveUp)
-		ownsAlready := slices.Contains(claimants, newOwner)
-		if onlyLatestClaimCounts && newOwner != g.presentOwners[p] {
-			ownsAlready = false
+		if slices.ContainsFunc(claimants, func(m int) bool { return m != owners[p] }) {
+			return true
 		}
-		if len(claimants) > 0 && !ownsAlready {
+	}
+	return false
+}
+
+// withhold leaves each partition that changes its owner unassigned for this rebalance.
+func (g *indexedGroup) withhold(owners []int) {
+	sameSubscriptions := g.sameSubscriptions()
+	for p, claimants := range g.claims {
+		if len(claimants) == 0 {
+			continue // No member has to give it up first.
+		}
+		// Several members can claim one partition, for example if one has missed a rebalance. Kafka's two sticky
+		// algorithms differ in which claimant they accept as the present owner.
+		var keepsOwner bool
+		if sameSubscriptions {
+			keepsOwner = owners[p] == g.presentOwners[p] // only the latest claimant
+		} else {
+			keepsOwner = slices.Contains(claimants, owners[p]) // any claimant
+		}
+		if !keepsOwner {
 			owners[p] = nobody
 		}
 	}
-	return again
 }

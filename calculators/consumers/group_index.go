@@ -28,6 +28,7 @@ type indexedGroup struct {
 	// topics has the subscribed topics that exist, sorted.
 	topics []string
 	// first[t] is the first partition of topic t. An extra entry at the end has the number of all partitions.
+	// Two topics with 3 and 2 partitions give [0 3 5].
 	first []int
 	// topicOf[p] is the topic of partition p.
 	topicOf []int

@@ -22,9 +22,10 @@ type Cluster interface {
 	DescribeGroups(context.Context, []state.GroupListing) ([]state.Group, []error, error)
 }
 
-// ReadGroups reads consumer groups from the cluster into r. With globs, it keeps the groups that match.
-// Without globs, it keeps all groups if there is no plan. With a plan, it keeps those that the plan can
-// affect, and those with partitions that no member reads yet.
+// ReadGroups reads consumer groups from the cluster into r. Which groups it keeps depends on the request:
+//   - With globs, it keeps the groups that match.
+//   - With a plan and no globs, it keeps a group if the plan can affect it, or if it has unassigned partitions.
+//   - With neither, it keeps all groups.
 //
 // The result missed is true if a group that was asked for by its exact name could not be read. ReadGroups fails if the
 // groups cannot be listed or described at all.

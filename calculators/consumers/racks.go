@@ -34,9 +34,9 @@ func looksAtRacks(a Assignor, g *state.Group, s *state.Snapshot) bool {
 	return racksMatter(memberRacks, rackOf, s, topics...)
 }
 
-// racksMatter reports whether a rack-aware assignment can differ for these topics. That needs two
-// things. A member must be in a rack that has a replica of the topics. And at least one partition
-// must be missing from one of the racks that the topics use.
+// racksMatter reports whether racks can change the assignment of these topics. Two things must be true:
+//   - A member is in a rack that has a replica of the topics.
+//   - The partitions are not all in the same racks. For example, one is in racks a and b, and another in b and c.
 func racksMatter(
 	memberRacks map[string]bool, rackOf map[state.BrokerID]string, s *state.Snapshot, topics ...string,
 ) bool {

@@ -85,18 +85,18 @@ func (s *mixedShares) evenOut(list []int) {
 	}
 }
 
-// partitionToMove returns the partition to give to the member with the index to. That is usually p. But suppose that
-// p began at member A and should go to B. If partition q of the same topic has moved from B to A, q goes back instead.
-// That way, fewer partitions change their owner.
+// partitionToMove returns p, or a substitute for p that lets fewer partitions change their owner. Suppose that p
+// began at member A and should go to member B. If partition q of the same topic has already moved from B to A, then
+// q goes back to B instead, and p stays where it is.
 func (s *mixedShares) partitionToMove(p, to int) int {
-	from := s.initial[p]
-	if from == to {
+	initialOwner := s.initial[p]
+	if initialOwner == to {
 		return p
 	}
 	t := s.topicOf[p]
 	topicStart, topicEnd := s.first[t], s.first[t+1]
 	for q := topicStart; q < topicEnd; q++ {
-		if s.initial[q] == to && s.owners[q] == from {
+		if s.initial[q] == to && s.owners[q] == initialOwner {
 			return q
 		}
 	}

@@ -203,7 +203,7 @@ func (m *Measure) isTighterThan(other *Measure) bool {
 	if m == nil || other == nil {
 		return m != nil
 	}
-	// This compares Value / Limit of both measures, without dividing.
+	// This is m.Value/m.Limit > other.Value/other.Limit, multiplied by both limits. A limit of 0 counts as 1.
 	return float64(m.Value)*float64(max(other.Limit, 1)) > float64(other.Value)*float64(max(m.Limit, 1))
 }
 

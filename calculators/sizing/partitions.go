@@ -27,9 +27,11 @@ func (r *Report) countPartitions(in *Input) {
 	r.Partitions = int(ceilDiv(int64(r.Needed), int64(r.Multiple))) * r.Multiple
 }
 
-// multiple returns the number that the partitions are rounded up to a multiple of, and why. A multiple of the
-// brokers, or of their total weight, lets every broker lead exactly its share. If the topic needs fewer
-// partitions than that, a multiple of the racks at least gives every rack the same number of leaders.
+// multiple chooses the step for rounding up the number of partitions, and says what the step is based on.
+//
+// The goal is that every broker leads exactly its share. With 6 equal brokers, the step is 6, so a need for 20
+// partitions gives 24. With different weights, the step comes from weightUnits. If the topic needs less than one
+// step, the step is the number of racks instead, so that at least the racks have equal numbers of leaders.
 func multiple(in *Input, r *Report) (int, MultipleOf) {
 	units := weightUnits(in.Brokers)
 	hasEqualWeights := units == r.Brokers

@@ -1,6 +1,7 @@
 package sizing
 
 import (
+	"maps"
 	"slices"
 	"sort"
 
@@ -15,7 +16,7 @@ import (
 type share struct {
 	replicas int64
 	leaders  int64
-	// followers is the number of followers per partition that the broker leads.
+	// followers is the number of followers that each partition has.
 	followers int
 }
 
@@ -69,9 +70,9 @@ func countRacks(brokers []Broker) int {
 // spread returns the share of each broker in an even placement. A broker gets at most one replica of a
 // partition, and each domain stays within its bound. It returns false if that is impossible.
 //
-// The method is water-filling. A level is a number of replicas per unit of weight, and every broker is filled
-// up to it. spread finds the lowest level at which all replicas fit. A domain that reaches its maximum earlier
-// stays at a lower level.
+// The method is water-filling: all brokers are filled to the same level, and the level rises until all replicas fit.
+// A level is a number of replicas per unit of weight. At 5 replicas per unit, a broker with weight 2 holds 10.
+// A domain stops filling when it reaches its maximum, so its brokers can end at a lower level than the others.
 func spread(brokers []Broker, cluster domain, partitionCount, rf int) ([]share, bool) {
 	partitions := int64(partitionCount)
 	totalReplicas := partitions * int64(rf)
@@ -87,32 +88,36 @@ func spread(brokers []Broker, cluster domain, partitionCount, rf int) ([]share, 
 	}
 	weightsDiffer := slices.ContainsFunc(brokers, func(b Broker) bool { return weight(b) != weight(brokers[0]) })
 	out := make([]share, len(brokers))
-	// fill divides an amount of replicas among the parts of a domain, and in the end among their brokers.
-	var fill func(d domain, amount int64)
-	fill = func(d domain, amount int64) {
-		level := lowestLevel(partitions, func(level int64) bool {
-			n, reachesMin := d.capacity(brokers, level, partitions)
-			return reachesMin && n >= amount
-		})
-		for _, part := range d.parts {
-			n, _ := part.capacity(brokers, level, partitions)
-			fill(part, n)
+	for i, replicas := range cluster.fill(brokers, totalReplicas, partitions) {
+		shareByWeight := func(total int64) int64 { return ceilDiv(total*weight(brokers[i]), totalWeight) }
+		// With different weights, fill can round a share of 4.2 replicas down to 4. A real placement can give the
+		// broker 5, so count 5. A gap of more than one replica is not just rounding, so it is not corrected.
+		roundedUp := min(partitions, shareByWeight(totalReplicas))
+		if weightsDiffer && roundedUp == replicas+1 {
+			replicas = roundedUp
 		}
-		for _, b := range d.brokers {
-			replicas := replicasAt(brokers[b], level, partitions)
-			shareOf := func(total int64) int64 { return ceilDiv(total*weight(brokers[b]), totalWeight) }
-			// With different weights, replicasAt can round a share of 4.2 replicas down to 4. A real placement can give
-			// the broker 5, so count 5.
-			roundedUp := min(partitions, shareOf(totalReplicas))
-			if weightsDiffer && roundedUp == replicas+1 {
-				replicas = roundedUp
-			}
-			leaders := min(replicas, shareOf(partitions))
-			out[b] = share{replicas: replicas, leaders: leaders, followers: rf - 1}
-		}
+		leaders := min(replicas, shareByWeight(partitions))
+		out[i] = share{replicas: replicas, leaders: leaders, followers: rf - 1}
 	}
-	fill(cluster, totalReplicas)
 	return out, true
+}
+
+// fill divides an amount of replicas among the brokers of a domain. It returns the number of replicas by broker index.
+func (d domain) fill(brokers []Broker, amount, partitions int64) map[int]int64 {
+	level := lowestLevel(partitions, func(level int64) bool {
+		n, reachesMin := d.capacity(brokers, level, partitions)
+		return reachesMin && n >= amount
+	})
+	replicas := map[int]int64{}
+	for _, part := range d.parts {
+		// A part that is at its maximum needs a lower level, so each part finds its own.
+		partAmount, _ := part.capacity(brokers, level, partitions)
+		maps.Copy(replicas, part.fill(brokers, partAmount, partitions))
+	}
+	for _, b := range d.brokers {
+		replicas[b] = replicasAt(brokers[b], level, partitions)
+	}
+	return replicas
 }
 
 func weight(b Broker) int64 { return int64(max(1, b.Weight)) }

@@ -12,8 +12,8 @@ import (
 )
 
 // ForTopic is the entry point for `ballast size`. It adds the brokers that can hold the topic to the input,
-// and calls makeReport. The topic block in the report declares the retention, unless that is 0. It fails if the
-// input is invalid.
+// and calls makeReport. It fails if the input is invalid. The topic block in the report declares the retention,
+// unless that is 0.
 func ForTopic(
 	in Input, d *config.Desired, snap *state.Snapshot, t *config.Topic, retention time.Duration,
 ) (*Report, error) {

@@ -32,7 +32,7 @@ func diagnoseAccess(c *cluster, p *plans.Plan) []Finding {
 }
 
 // firstACLs names the resources that get their first ACL. If the cluster allows access by default, other clients lose
-// access to them. An existing resource is always named. A first ACL is normal for a new topic, so that is named only
+// access to them. An existing resource is always named. A new topic normally gets a first ACL, so it is named only
 // if the cluster may allow access by default.
 func firstACLs(c *cluster, t *plans.AccessTransition) []Finding {
 	mayAllowByDefault := t.SeemsOpen || len(c.live.ACLs()) == 0

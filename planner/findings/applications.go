@@ -18,7 +18,7 @@ import (
 // It knows Kafka Streams, Kafka Connect and MirrorMaker only by the names of their topics and groups.
 type Usage struct {
 	permissions *state.Authorizer
-	// ownerACLs give a principal all rights on a prefix of topics. That principal's application manages them.
+	// ownerACLs give a principal all rights on a prefix of topics. Its application manages these topics.
 	ownerACLs []state.ACL
 	// groupsOf maps a principal to the consumer groups that its ACLs let it join.
 	groupsOf map[string][]string

@@ -90,9 +90,9 @@ func adviceForDownBroker(c *cluster, id state.BrokerID, partitions []state.Topic
 	return detail, []diag.Remedy{plans.ReplaceLostBrokers(id, c.snapshot)}
 }
 
-// withLatestRecordsOn returns those of the partitions that are offline, and whose latest records are on the given
-// broker. A broker has these records if it was in the last ISR, or is an eligible leader replica (KIP-966). If both
-// lists are empty, every replica counts.
+// withLatestRecordsOn returns the offline partitions whose latest records are on the given broker. A broker has
+// these records if it is in the last ISR or in the ELR (eligible leader replicas, KIP-966). If the ISR and the ELR are
+// both empty, any broker may have them.
 func (c *cluster) withLatestRecordsOn(id state.BrokerID, partitions []state.TopicPartition) []state.TopicPartition {
 	return lists.Filter(partitions, func(tp state.TopicPartition) bool {
 		p := c.snapshot.Partition(tp)

@@ -119,7 +119,8 @@ func (h harm) adviseLowerMinISR(d *config.Desired, s *state.Snapshot, causes []F
 	}
 }
 
-// sortKey measures the harm of a cause as three counts of partitions, the most important first.
+// sortKey measures the harm of a cause as three counts, the most important first: the partitions that a repair brings
+// back online, all of the cause's offline partitions, and the partitions that refuse writes.
 func (h harm) sortKey(c *cluster, f *Finding) []int {
 	offline, unwritable := h.split(f.Partitions)
 	onlineAfterRepair := offline
@@ -154,11 +155,12 @@ func joinDownBrokers(c *cluster, found []Finding) []Finding {
 			Partitions: c.partitionsWhere(func(p *state.Partition) bool { return hasAny(p.Target(), ids) }),
 		}
 		hasLatestRecords := func(down Finding) bool { return len(c.withLatestRecordsOn(brokerOf(down), down.Partitions)) > 0 }
-		needed := lists.Map(lists.Filter(group, hasLatestRecords), brokerOf)
+		neededBrokers := lists.Map(lists.Filter(group, hasLatestRecords), brokerOf)
 		f.Detail = joinSentences(
 			fmt.Sprintf("These brokers have replicas of %s.", phrase.Count(len(f.Partitions), "partition")),
 			sentenceIf(!c.config.Cluster.Hosted, "Start them."),
-			sentenceIf(len(needed) > 0, "The offline partitions need %s, and cannot be rebuilt.", phrase.Brokers(needed)),
+			sentenceIf(len(neededBrokers) > 0,
+				"The offline partitions need %s, and cannot be rebuilt.", phrase.Brokers(neededBrokers)),
 			sentenceIf(!c.config.Cluster.Hosted, "%s", spareBrokerAdvice(c, f.Partitions)))
 		joined = append(joined, f)
 	}

@@ -312,9 +312,10 @@ func deletion(t *topicChange) {
 		return
 	}
 	size := t.before.Size()
-	// Without sizes, a topic whose offsets show no records counts as empty, unless its block allows an unknown size.
-	countsAsEmpty := t.before.HasNoRecords() && !t.AllowUnknownSize
-	if !size.Known && !countsAsEmpty {
+	// With allow_unknown_size, apply also deletes records that arrive after the plan. So even a topic that is empty now
+	// may lose records.
+	mayLoseRecords := !t.before.HasNoRecords() || t.AllowUnknownSize
+	if !size.Known && mayLoseRecords {
 		t.describe("topic_deleted", "Deletes all records", "The cluster offers no sizes, so their amount is unknown.")
 		return
 	}

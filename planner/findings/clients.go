@@ -51,6 +51,7 @@ func grownInUse(t *topicChange) {
 		return
 	}
 	u := t.users()
+	// An internal topic with 6 partitions becomes too small if the input topic grows from 6 to 8.
 	becomesTooSmall := func(name string) bool {
 		internal := t.cluster.snapshot.Topic(name)
 		if internal == nil {

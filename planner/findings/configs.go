@@ -98,9 +98,11 @@ func configsWithoutEffect(c *cluster) (found []Finding) {
 	return found
 }
 
-// expectsEffect reports whether the author of a topic's block expects a config to do something. It returns
-// false if the value is Kafka's default, or negative for "no limit". It also returns false for a line in
-// the defaults block, which may be meant for other topics.
+// expectsEffect reports whether the author of a topic's block expects a declared config to do something. No effect is
+// expected from:
+//   - Kafka's default value
+//   - a negative value, which means "no limit"
+//   - a line in the defaults block, which may be meant for other topics
 func (c *cluster) expectsEffect(block *config.Topic, t *state.Topic, key string) bool {
 	value, isDeclared := block.Config[key]
 	isOverride := isDeclared && t.Config[key].Source == state.SourceTopic

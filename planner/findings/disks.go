@@ -13,8 +13,8 @@ import (
 
 // This file names the disks that are nearly full, or that will fill up according to state.DiskForecast.
 
-// FullSoon is a threshold for disks that get copies. If such a disk fills within this time, a warning appears in the
-// plan and in the result of apply.
+// FullSoon is the time within which a disk counts as about to fill. Copying replicas to a disk that is about to fill
+// causes a warning in the plan and in the result of apply.
 const FullSoon = time.Hour
 
 // fillingDisks names the brokers whose disks fill up before their topics reach their limits. It returns one finding
@@ -86,7 +86,7 @@ func disksFillingDuringRun(p *placedPlan) []Finding {
 }
 
 // lackingSpace returns the disks of a broker that fill up, and the bytes that they lack. One log dir can fill while
-// the others have space. The argument stands for all of the broker's log dirs together, and can be nil.
+// the others have space. The argument broker is the forecast for all log dirs together, and can be nil.
 func lackingSpace(broker *state.Disk) (filling []*state.Disk, bytes float64) {
 	if broker == nil {
 		return nil, 0
@@ -135,31 +135,44 @@ func describeFilling(c *cluster, d *state.Disk, left time.Duration) Finding {
 	return f
 }
 
-// causeOfFilling returns the topic that is most responsible for filling a disk, and an explanation. That is a growing
-// topic that the plan changes, or else the topic that grows most. left is the time until the disk is full.
+// causeOfFilling returns the topic that is most responsible for filling a disk, and an explanation. left is the time
+// until the disk is full. The topic is the first of these that exists:
+//   - a growing topic that the plan changes
+//   - the topic that grows most until the disk is full, if less than a day is left
+//   - the topic that grows most within a year
 func causeOfFilling(
 	d *state.Disk, left time.Duration, growingUntilFull []state.TopicGrowth,
 ) (cause state.TopicGrowth, why string) {
-	name := fmt.Sprintf("Broker %d", d.Broker)
-	if d.Path != "" {
-		name = fmt.Sprintf("Log dir %q of broker %d", d.Path, d.Broker)
-	}
 	growingInYear := d.Growing(state.ForecastPeriod)
-	firstChanged := slices.IndexFunc(growingInYear, func(t state.TopicGrowth) bool { return t.Changed })
-	switch {
-	case firstChanged >= 0:
-		cause = growingInYear[firstChanged]
-	case left < state.Day && len(growingUntilFull) > 0:
-		// If the disk fills within a day, what grows until then matters more than what grows within a year.
-		why = fmt.Sprintf("%s has %s of %s free%s. %s", name, phrase.Bytes(d.Capacity-d.Planned), phrase.Bytes(d.Capacity),
-			sentenceIf(d.Planned != d.Used, " once its moves are counted, but not its growth"), FastestGrowing(d, left))
-		return growingUntilFull[0], why
-	default:
-		cause = growingInYear[0]
+	if i := slices.IndexFunc(growingInYear, func(t state.TopicGrowth) bool { return t.Changed }); i >= 0 {
+		return growingInYear[i], explainYearOfGrowth(d, growingInYear[i])
 	}
-	why = fmt.Sprintf("%s has a capacity of %s, and needs %s within a year. Topic %q adds %s of the growth.",
-		name, phrase.Bytes(d.Capacity), phrase.Bytes(d.Capacity+d.Lacking()), cause.Topic, phrase.Bytes(cause.Bytes))
-	return cause, why
+	if left < state.Day && len(growingUntilFull) > 0 {
+		return growingUntilFull[0], explainGrowthUntilFull(d, left)
+	}
+	return growingInYear[0], explainYearOfGrowth(d, growingInYear[0])
+}
+
+// explainYearOfGrowth says how much space a disk needs within a year, and how much of the growth one topic adds.
+func explainYearOfGrowth(d *state.Disk, cause state.TopicGrowth) string {
+	return fmt.Sprintf("%s has a capacity of %s, and needs %s within a year. Topic %q adds %s of the growth.",
+		fillingDiskName(d), phrase.Bytes(d.Capacity), phrase.Bytes(d.Capacity+d.Lacking()),
+		cause.Topic, phrase.Bytes(cause.Bytes))
+}
+
+// explainGrowthUntilFull says how much space a disk has free, and which topics grow most in the time that is left.
+func explainGrowthUntilFull(d *state.Disk, left time.Duration) string {
+	return fmt.Sprintf("%s has %s of %s free%s. %s",
+		fillingDiskName(d), phrase.Bytes(d.Capacity-d.Planned), phrase.Bytes(d.Capacity),
+		sentenceIf(d.Planned != d.Used, " once its moves are counted, but not its growth"), FastestGrowing(d, left))
+}
+
+// fillingDiskName names a log dir or a whole broker at the start of a sentence.
+func fillingDiskName(d *state.Disk) string {
+	if d.Path != "" {
+		return fmt.Sprintf("Log dir %q of broker %d", d.Path, d.Broker)
+	}
+	return fmt.Sprintf("Broker %d", d.Broker)
 }
 
 // FastestGrowing returns a sentence that names the topics that add most to a disk in the given time.

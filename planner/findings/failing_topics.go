@@ -46,8 +46,8 @@ func stillFailing(afterPlan *cluster, c Change) []Finding {
 	return []Finding{describeFailing(c.Live, failing, toRebuild)}
 }
 
-// failsClients reports whether a partition is offline, or refuses writes with acks=all for lack of a replica in sync.
-// It returns false if all replicas are in sync but are fewer than the min ISR, since another finding reports that.
+// failsClients reports whether a partition is offline, or refuses writes with acks=all because replicas are out of
+// sync. A replication factor below the min ISR does not count by itself, since another finding reports it.
 func failsClients(s *state.Snapshot, tp state.TopicPartition, p *state.Partition) bool {
 	if p.Leader == state.NoLeader {
 		return true

@@ -86,14 +86,15 @@ func failureDomains(c *cluster) (brokers, racks, sites *domains) {
 					inSync = append(inSync, id)
 				}
 			}
-			reported := survives
+			// Each risk is listed once. So addPartition gets the worst effect that is already reported, and lists the
+			// partition only for a worse one. The order is: weakTopics, brokers, racks, sites.
+			ofWeakTopics := survives
 			if isNew := j >= existing; isNew {
-				// The failure of one broker harms a new partition only if its topic has too few replicas. weakTopics
-				// reports that, so even the worst effect counts as reported.
-				reported = goesOffline
+				// One broker's failure harms a new partition only if the topic has too few replicas, which weakTopics
+				// reports. No effect is worse than goesOffline, so the partition is not listed for any broker.
+				ofWeakTopics = goesOffline
 			}
-			// Go from small domains to large ones. Each lists the partition only if it does more harm than the smaller ones.
-			ofBroker := brokers.addPartition(tp, inSync, needed, reported)
+			ofBroker := brokers.addPartition(tp, inSync, needed, ofWeakTopics)
 			ofRack := racks.addPartition(tp, inSync, needed, ofBroker)
 			worstSoFar := min(ofBroker, ofRack)
 			sites.addPartition(tp, inSync, needed, worstSoFar)
@@ -294,8 +295,8 @@ func (r *failureRisk) detail(list []exposure) string {
 // markIfWorse reports whether a plan makes the risk worse. If so, it adds the comparison to the finding f. The
 // argument old is the same finding before the plan, or nil.
 //
-// The risk is worse if the worst failure harms more partitions, or if all failures together do. Moving risk between
-// the less harmful failures does not count.
+// The risk is worse if the worst failure harms more partitions, or if all failures together do. For example, if the
+// failures of three racks harm 5, 2 and 1 partitions now, then 5, 2 and 2 is worse, but 5, 1 and 2 is not.
 func (r *failureRisk) markIfWorse(f, old *Finding) bool {
 	// Without an old finding, compare with a cluster in which no failure does any harm.
 	harmless := &domains{impacts: make([]plans.FailureImpact, len(r.impacts))}
@@ -303,9 +304,9 @@ func (r *failureRisk) markIfWorse(f, old *Finding) bool {
 	if old != nil {
 		before = old.risk
 	}
-	known := lists.Set(before.exposed[r.effect])
+	wasExposed := lists.Set(before.exposed[r.effect])
 	// A newly exposed partition counts only if its domain's failure now harms more partitions than before.
-	addsHarm := func(e exposure) bool { return !known[e] && r.harmed(e.domain) > before.harmed(e.domain) }
+	addsHarm := func(e exposure) bool { return !wasExposed[e] && r.harmed(e.domain) > before.harmed(e.domain) }
 	added := lists.Filter(r.exposed[r.effect], addsHarm)
 	if len(added) == 0 {
 		return false

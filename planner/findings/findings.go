@@ -124,8 +124,8 @@ type figure struct {
 	value int64
 	// words is the value as the summary shows it.
 	words string
-	// none stands for the old value if the problem is new: "0" adds "(0 without this plan)" to the summary.
-	// If it is "", nothing is added.
+	// none is how the summary shows the old value if the problem is new. For example, "0" adds
+	// "(0 without this plan)". If none is "", the summary of a new problem shows no old value.
 	none string
 	// timeLeft is the time until a future problem begins. The problem is also worse if that time is halved.
 	timeLeft time.Duration
@@ -208,8 +208,8 @@ func (c Change) copiesTo(brokers []state.BrokerID) bool {
 	return slices.ContainsFunc(c.Plan.LogDirMoves, movesOnListed) || slices.ContainsFunc(c.Plan.Changes, copiesToListed)
 }
 
-// isUnrelatedMerge reports whether the plan applies only what a merge's commits changed, and they changed none of the
-// given settings. It returns false if no settings are given.
+// isUnrelatedMerge reports whether the plan is for a Git merge that changes none of the given settings. The plan for a
+// merge covers only the values that the merged commits change. The result is false if no settings are given.
 func (c Change) isUnrelatedMerge(settings []plans.Key) bool {
 	isOfMerge := c.Plan != nil && c.Plan.Scope.ByKeys
 	return isOfMerge && len(settings) > 0 && !slices.ContainsFunc(settings, c.Plan.Scope.HasKey)

@@ -189,9 +189,10 @@ func (c *cluster) lacksTopicOf(acl state.ACL) bool {
 	return !canCreate
 }
 
-// undeclaredPrincipals returns the principals that have live ACLs but no block, by their names in lower case:
-// "user:app" maps to "User:App". It leaves that one out if a declared "User:app" also has live ACLs, because then both
-// spellings are in use, and neither is a typo.
+// undeclaredPrincipals returns the principals that have live ACLs but no block. The keys are their names in lower
+// case. The result serves to find typos: if "User:App" has live ACLs, a block for "User:app" is probably misspelt.
+//
+// If the declared "User:app" has live ACLs too, both spellings are in use. The result then leaves out "User:App".
 func undeclaredPrincipals(c *cluster) map[string]string {
 	declared := map[string]bool{}
 	for i := range c.config.Principals {
@@ -218,8 +219,10 @@ var certificatePart = regexp.MustCompile(`(?i)(^|[^\\ ] *,) *(CN|OU|O|L|ST|C|DC|
 
 // usualSpelling returns a principal in the spelling that Kafka gives to clients. The type is "User". A certificate
 // is named as in RFC 2253, with upper-case keys and no spaces around commas. This comes from Kafka's
-// source (DefaultKafkaPrincipalBuilder), and was not tested. If a principal in the map undeclared differs only
-// in case, its spelling is returned.
+// source (DefaultKafkaPrincipalBuilder), and was not tested.
+//
+// The argument undeclared comes from undeclaredPrincipals. If one of its principals differs only in case, the result
+// is that principal's spelling.
 func usualSpelling(principal string, undeclared map[string]string) string {
 	kind, name, _ := strings.Cut(principal, ":")
 	if strings.EqualFold(kind, "User") {

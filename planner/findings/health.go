@@ -127,7 +127,7 @@ func electionAdvice(d *config.Desired, s *state.Snapshot, partitions []state.Top
 	return ". The preferred leaders are out of sync, so no election helps yet.", nil
 }
 
-// demotedAmongPreferred returns the preferred leaders of the given partitions that have leaders = false, sorted.
+// demotedAmongPreferred returns the demoted brokers (leaders = false) among the partitions' preferred leaders, sorted.
 // It skips a partition whose current leader is demoted too, because an election would make nothing worse there.
 func demotedAmongPreferred(d *config.Desired, s *state.Snapshot, partitions []state.TopicPartition) []state.BrokerID {
 	var demoted []state.BrokerID

@@ -44,9 +44,9 @@ func diagnoseInherited(c *cluster, p *plans.Plan) (found []Finding) {
 		t.configs = plans.NewConfigTransition(before, nil, c.inheritance)
 		t.configs.After = plans.NewConfigTransition(after, nil, c.inheritance).After
 		// An inherited change lacks the old values, because the plan does not record them per topic. Fill them in.
-		for i := range t.Config {
-			if value, known := t.configs.Before(t.Config[i].Name); known {
-				t.Config[i].Before = &value
+		for j := range t.Config {
+			if value, known := t.configs.Before(t.Config[j].Name); known {
+				t.Config[j].Before = &value
 			}
 		}
 		applicable := inheritedRules

@@ -33,7 +33,7 @@ func limitsOfBallast(c *cluster, p *plans.Plan) (found []Finding) {
 			if c.config.Journal.Backend == config.KafkaJournal && isByteRate(v) {
 				needed = minJournalRate
 			}
-			if lowered := loweredOwnLimit(c, change.Entity, &v); lowered.limit() < needed {
+			if lowered, isLowered := loweredOwnLimit(c, change.Entity, &v); isLowered && lowered.limit() < needed {
 				words := plans.ValueWords(change.Entity, v.Name, lowered.value)
 				found = append(found, c.aboutValue("limits_ballast", change.Entity, v.Name,
 					fmt.Sprintf("%s = %s also limits ballast", v.Name, words),
@@ -50,26 +50,25 @@ func isByteRate(v plans.ValueEdit) bool {
 	return v.Name == state.ProducerRate || v.Name == state.ConsumerRate
 }
 
-// loweredOwnLimit returns the limit that applies to ballast after an edit. If the edit does not lower that limit, it
-// returns binding{}. The limit() of that is +Inf, so it is never too low.
-func loweredOwnLimit(c *cluster, e state.Entity, v *plans.ValueEdit) binding {
+// loweredOwnLimit returns the limit that applies to ballast after an edit, or false if the edit does not lower it.
+func loweredOwnLimit(c *cluster, e state.Entity, v *plans.ValueEdit) (lowered binding, isLowered bool) {
 	if isBrokerDefault := e.Kind() != state.Quotas; isBrokerDefault {
 		before, after := binding{value: v.Before}, binding{value: v.After}
 		if after.limit() < before.limit() {
-			return after
+			return after, true
 		}
-		return binding{}
+		return binding{}, false
 	}
 	for _, own := range ownClients(c.live) {
 		clients := state.Entity{Block: e.Block, Name: own.String()}
 		before, after := bindingOf(c.live, clients, v.Name), bindingOf(c.snapshot, clients, v.Name)
-		// The edited quota can start to apply to ballast, or give way to a lower quota.
+		// Either the edited quota applies to ballast afterwards, or its removal lets another quota apply.
 		isCausedByEdit := after.quota == e || before.quota == e
 		if isCausedByEdit && after.limit() < before.limit() {
-			return after
+			return after, true
 		}
 	}
-	return binding{}
+	return binding{}, false
 }
 
 // ownClients returns the quota entities that stand for ballast. Its IP address is unknown, and its principal can be

@@ -64,7 +64,7 @@ func disksFarApart(p *placedPlan) []Finding {
 	switch {
 	case p.config.Balance == nil:
 		f = f.with(balanceDisks)
-	case p.config.Balance.Uses(config.ByDisk): // The plan does not run the block, or this function would have returned.
+	case p.config.Balance.Uses(config.ByDisk): // The block would balance the disks, but this plan leaves it out.
 		f.Detail += " This plan leaves out the balance block: apply that afterwards, with -target balance."
 	default:
 		f.Detail += ` To balance bytes, too, add "disk" to the list by in the balance block.`

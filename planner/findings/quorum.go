@@ -44,7 +44,8 @@ func MissingController(unread []state.Unread) (found []Finding, others []state.U
 		f.Detail += "\nThe last controller: " + phrase.Safe(address) + "."
 	}
 	others = lists.Filter(unread, func(u state.Unread) bool {
-		return u.What != state.PartReassignments && u.Reason != state.ErrNoController.Error()
+		isForLackOfController := u.What == state.PartReassignments || u.Reason == state.ErrNoController.Error()
+		return !isForLackOfController
 	})
 	return []Finding{f}, others
 }

@@ -89,11 +89,9 @@ func trafficByPrincipal(c *cluster) map[quotaUse]clientTraffic {
 			return
 		}
 		for _, principal := range principals {
-			use := quotaUse{principal, key}
-			all[use] = all[use].with(t, key, len(principals))
+			addTrafficShare(all, quotaUse{principal, key}, t, len(principals))
 		}
-		total := quotaUse{allClients, key}
-		all[total] = all[total].with(t, key, 1)
+		addTrafficShare(all, quotaUse{allClients, key}, t, 1)
 	}
 	for i := range c.live.Topics {
 		if t := &c.live.Topics[i]; t.HasRates() && !t.Internal {
@@ -105,22 +103,23 @@ func trafficByPrincipal(c *cluster) map[quotaUse]clientTraffic {
 	return all
 }
 
-// with adds one of several equal shares of a topic's traffic: a third if shares is 3. The quota key selects writes or
-// reads. The result uses the same map as t, so it must replace t.
-func (t clientTraffic) with(topic *state.Topic, key string, shares int) clientTraffic {
-	if t.byBroker == nil {
-		t.byBroker = map[state.BrokerID]int64{}
+// addTrafficShare adds one share of a topic's traffic to all[use]: a third of the traffic if shares is 3. It adds the
+// reads if use.key is consumer_byte_rate, and the writes otherwise.
+func addTrafficShare(all map[quotaUse]clientTraffic, use quotaUse, topic *state.Topic, shares int) {
+	traffic := all[use]
+	if traffic.byBroker == nil {
+		traffic.byBroker = map[state.BrokerID]int64{}
 	}
 	for i := range topic.Partitions {
 		p := &topic.Partitions[i]
 		rate := p.WriteRate
-		if key == state.ConsumerRate {
+		if use.key == state.ConsumerRate {
 			rate = p.ReadRate
 		}
-		t.byBroker[p.Leader] += rate.BytesPerSecond / int64(shares)
+		traffic.byBroker[p.Leader] += rate.BytesPerSecond / int64(shares)
 	}
-	t.topics = append(t.topics, topic.Name)
-	return t
+	traffic.topics = append(traffic.topics, topic.Name)
+	all[use] = traffic
 }
 
 // quotaInEffect describes the limit before and after the edit of a quota, and the traffic if that is known.
@@ -179,8 +178,8 @@ func throttledBy(c *cluster, changed state.Entity, key string) (principals []str
 		}
 		clients := state.Entity{Block: changed.Block, Name: state.QuotaEntity{state.QuotaPrincipal: &name}.String()}
 		before, after := bindingOf(c.live, clients, key), bindingOf(c.snapshot, clients, key)
-		isCause := after.quota == changed || before.quota == changed
-		lowersLimit := isCause && after.limit() < before.limit()
+		isCausedByEdit := after.quota == changed || before.quota == changed
+		lowersLimit := isCausedByEdit && after.limit() < before.limit()
 		if lowersLimit && after.limit() < float64(traffic.peak()) {
 			principals = append(principals, fmt.Sprintf("%q uses up to %s/s (%s)", use.principal, phrase.Bytes(traffic.peak()),
 				phrase.Fold(traffic.topics, 3, strconv.Quote)))

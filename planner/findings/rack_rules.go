@@ -15,7 +15,7 @@ import (
 
 // This file has the advice for a topic whose own replicas block keeps it from surviving the failure of a rack.
 
-// adviceOnRackRules names the rule of a topic that rules out a safe spread over the racks. It returns "" if there is
+// adviceOnRackRules names the rule of a topic that prevents a safe spread over the racks. It returns "" if there is
 // no such rule.
 func (r *failureRisk) adviceOnRackRules(t *state.Topic) string {
 	want := r.cluster.config.Topic(t.Name)

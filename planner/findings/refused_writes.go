@@ -39,7 +39,8 @@ func slowRepair(p *placedPlan) []Finding {
 }
 
 // lowerMinISRAdvice returns sentences that say which min ISR lets topics accept writes at once, and at what price. It
-// returns "" if a lower value helps no topic safely. The map has the min ISR of each topic to consider.
+// returns "" if a lower value helps no topic safely. minISRs maps a topic to its min ISR. A topic that is not in the
+// map gets no advice.
 func lowerMinISRAdvice(d *config.Desired, s *state.Snapshot, minISRs map[string]int) string {
 	advised := map[string]int{} // This maps a topic to the lower min ISR to suggest.
 	var topics []string

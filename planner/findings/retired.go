@@ -60,9 +60,9 @@ func countGrants(s *state.Snapshot, principal string) int {
 	return n
 }
 
-// accessElsewhere warns if a principal loses all its access to the resources of one team, but keeps access to
-// others. The resources outside of all teams count as one more team. The principal blocks of all folders add up,
-// so emptying one of them does not retire the principal.
+// accessElsewhere warns if a plan seems to retire a principal, but the principal keeps some access. For example, the
+// folders of two teams each have a block for "User:app". If one team empties its block, the principal loses all access
+// to that team's resources, but keeps what the other team grants. Resources that no team owns count as one more team.
 func accessElsewhere(c *cluster) (found []Finding) {
 	revokedFrom := c.granteesThatOnlyLoseAccess()
 	losesAccess := lists.Set(lists.Map(revokedFrom, func(g config.Grantee) string { return g.Principal }))

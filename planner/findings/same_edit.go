@@ -26,13 +26,14 @@ func Warnings(found []Finding, ignored config.IgnoredWarnings) []diag.Diagnostic
 	}
 	var groups [][]Finding
 	groupIndex := map[edit]int{}
-	// A risk is a finding about what a failure would do, such as that of a rack. Only risks have newlyAffected topics.
-	// A risk with just one such topic joins the warning about that topic's redundancy, so risks must come last.
+	// A risk is a finding about what a failure would do. Put the risks last, so that they can join the groups of other
+	// findings. Only risks have newlyAffected topics.
 	risksLast := func(a, b Finding) int { return cmp.Compare(len(a.newlyAffected), len(b.newlyAffected)) }
 	found = slices.SortedStableFunc(slices.Values(found), risksLast)
 	for _, f := range found {
 		key := edit{address: f.Address, topic: f.Topic(), name: f.edit}
 		if len(f.newlyAffected) == 1 {
+			// The plan puts only one topic at risk, so the risk joins the warning about that topic's redundancy.
 			key = edit{address: plans.TopicAddress(f.newlyAffected[0]), topic: f.newlyAffected[0], name: redundancy}
 			f.addition = []string{f.Summary + "."}
 		}

@@ -15,8 +15,9 @@ import (
 	"ballast/state"
 )
 
-// This file has the remedy for undeclared topics that are in too few racks or sites. A repair leaves them like that if
-// a rack has no live broker. No plan and no drift report shows it afterwards, because such topics have no rack rule.
+// This file has the remedy for undeclared topics that are in too few racks or sites. For example, all brokers of one
+// rack die, and a repair rebuilds their replicas in the other racks. When the rack is back, no plan spreads the
+// undeclared topics again and no drift report names them, because they have no rack rule.
 
 // adviseSpread suggests one defaults block that spreads all undeclared topics at risk. It adds this remedy to the first
 // finding that has such a topic.

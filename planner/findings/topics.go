@@ -69,8 +69,8 @@ func fewReplicas(c *cluster, t *state.Topic, factor int) *Finding {
 	return f
 }
 
-// noSpareReplica warns if min.insync.replicas is as high as the replication factor, or higher. Since Kafka 3.7, a
-// write needs at most as many replicas as the partition has. Package clustertest tests that on real Kafka.
+// noSpareReplica warns if min.insync.replicas is as high as the replication factor, or higher. Since Kafka 3.7,
+// brokers cap the min ISR at the partition's number of replicas. Package clustertest tests that on real Kafka.
 func noSpareReplica(c *cluster, t *state.Topic, factor int) *Finding {
 	const attribute = "config." + state.MinISRConfig
 	const ifOneIsDown = "If one broker is down, producers with acks=all fail."

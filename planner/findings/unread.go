@@ -16,8 +16,8 @@ import (
 
 // This file describes the parts of a cluster that could not be read, in the same words for every command.
 
-// Unread returns a warning for each cause for which parts of a cluster could not be read. The warning names the
-// parts, the brokers with their addresses, and what to try.
+// Unread warns of the parts of a cluster that could not be read. Parts that failed for the same reason share a warning.
+// It names the parts, the brokers with their addresses, and what to try.
 func Unread(list []state.Unread) []diag.Diagnostic {
 	return lists.Map(unreadParts(list), func(f Finding) diag.Diagnostic { return f.Warning() })
 }
@@ -102,8 +102,9 @@ func WhyUnread(same ...state.Unread) string {
 
 // partWords names parts, such as "the configs and the log dirs of broker 3".
 func partWords(list []state.Unread) string {
+	// owners has texts such as " of broker 3", in the order of their first appearance.
 	var owners []string
-	// nouns maps an owner, such as " of broker 3", to the names of its unread parts. The list owners keeps their order.
+	// nouns has the names of each owner's unread parts.
 	nouns := map[string][]string{}
 	for _, same := range lists.GroupBy(list, func(u state.Unread) state.Part { return u.What }) {
 		owner := ownerWords(same)

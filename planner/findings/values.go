@@ -59,7 +59,8 @@ func ineffectiveQuotas(c *cluster) (found []Finding) {
 	return found
 }
 
-// overridingQuotas returns the quotas that match all clients of a quota, and that Kafka prefers to it (KIP-55).
+// overridingQuotas returns the quotas that would hide e: they match all its clients, and Kafka prefers them (KIP-55).
+// For example, a quota for user alice with the default client id hides a quota for just user alice.
 func overridingQuotas(e state.Entity) []state.Entity {
 	q := state.ParseQuotaEntity(e.Name)
 	user, hasUser := q[state.QuotaPrincipal]

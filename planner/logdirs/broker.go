@@ -23,8 +23,12 @@ type Broker struct {
 
 // Dir is a log dir. Its sizes are bytes.
 //
-// Three methods return its free space. FreeAtStart is before the plan's moves, and FreeAfterPlan is after them.
-// FreeAtEnd is like FreeAfterPlan, but still counts the replicas that move to the broker's other log dirs as present.
+// Three methods return its free space. Take a log dir with 45 GB free. The plan copies 20 GB to it, moves 5 GB from it
+// to other brokers, and moves 10 GB from it to another log dir of the same broker:
+//
+//	FreeAtStart    45 GB  before the plan's moves
+//	FreeAtEnd      30 GB  45 - 20 + 5: what is left for further copies, which cannot count on the 10 GB
+//	FreeAfterPlan  40 GB  45 - 20 + 5 + 10: after all moves
 type Dir struct {
 	Path string
 	// Total is the capacity, or 0 if it is unknown. Every replica is then assumed to fit.
@@ -72,12 +76,15 @@ func (r *Replica) Moves() bool { return r.From != nil && r.To != r.From }
 // arrive before any replica leaves.
 func (d *Dir) Peak() int64 { return d.Used + d.movedToOtherDirs + d.Leaving }
 
-// FreeAtEnd returns the space for further copies once all moves between brokers have ended. A move between log
-// dirs frees no such space, because apply runs those moves without waiting for one another.
+// FreeAtEnd returns the space for further copies once all moves between brokers have ended. A replica that moves to
+// another log dir still counts as present, because the moves between log dirs do not wait for one another.
 func (d *Dir) FreeAtEnd() int64 { return d.Total - d.Used - d.Reserved - d.movedToOtherDirs }
 
 // FreeAtStart returns the space for copies before the plan's first move, once the moves in flight have ended.
 func (d *Dir) FreeAtStart() int64 { return d.FreeAtEnd() + d.received - d.Freed }
+
+// FreeAfterPlan returns the free bytes once all moves have ended, including those between log dirs.
+func (d *Dir) FreeAfterPlan() int64 { return d.FreeAtEnd() + d.movedToOtherDirs }
 
 // put assigns a replica to a log dir, and updates the used space.
 func (r *Replica) put(d *Dir) {
@@ -115,9 +122,6 @@ func (b *Broker) aboveMinFree(d *Dir) int64 {
 	return d.FreeAtEnd() - state.MinFree(d.Total, b.Headroom)
 }
 
-// FreeAfterPlan returns the free bytes once all moves have ended, including those between log dirs.
-func (d *Dir) FreeAfterPlan() int64 { return d.FreeAtEnd() + d.movedToOtherDirs }
-
 // Overfills reports whether the plan makes a log dir noticeably fuller, and leaves it less than state.MinFree.
 func (b *Broker) Overfills(d *Dir) bool {
 	minFree := state.MinFree(d.Total, b.Headroom)
@@ -132,8 +136,9 @@ func (b *Broker) Overfills(d *Dir) bool {
 func (b *Broker) choose(size int64) *Dir {
 	var now, later []*Dir
 	for _, d := range b.Dirs {
+		freeIfNothingLeaves := d.FreeAtEnd() - d.Leaving
 		switch {
-		case b.fits(size, d, d.FreeAtEnd()-d.Leaving):
+		case b.fits(size, d, freeIfNothingLeaves):
 			now = append(now, d)
 		case b.fits(size, d, d.FreeAtEnd()):
 			later = append(later, d)

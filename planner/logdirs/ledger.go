@@ -16,24 +16,24 @@ type Ledger struct {
 	taken map[*Dir]int64
 	// queues has the moves that wait for each log dir.
 	queues map[*Dir][]int
-	// lacking counts the log dirs that each move waits for.
-	lacking []int
+	// awaitedDirs counts the log dirs that each move waits for.
+	awaitedDirs []int
 }
 
 // NewLedger returns the ledger at the start of a run. Call [Order] first. Entries that are nil never wait.
 func NewLedger(moves []*Move, headroom float64) *Ledger {
 	l := &Ledger{
-		moves:    moves,
-		headroom: headroom,
-		taken:    map[*Dir]int64{},
-		queues:   map[*Dir][]int{},
-		lacking:  make([]int, len(moves)),
+		moves:       moves,
+		headroom:    headroom,
+		taken:       map[*Dir]int64{},
+		queues:      map[*Dir][]int{},
+		awaitedDirs: make([]int, len(moves)),
 	}
 	for i, m := range moves {
 		if m == nil || m.Turn == 0 {
 			continue // A move has no turn if it copies nothing, or if it never fits.
 		}
-		l.lacking[i] = len(m.Copies)
+		l.awaitedDirs[i] = len(m.Copies)
 		for _, c := range m.Copies {
 			l.queues[c.Replica.To] = append(l.queues[c.Replica.To], i)
 		}
@@ -46,7 +46,7 @@ func NewLedger(moves []*Move, headroom float64) *Ledger {
 }
 
 // HasSpace reports whether a move has been granted the space for all of its copies.
-func (l *Ledger) HasSpace(move int) bool { return l.lacking[move] == 0 }
+func (l *Ledger) HasSpace(move int) bool { return l.awaitedDirs[move] == 0 }
 
 // End releases the headroom of a move, and the space of its old replicas. It returns the moves that have now got
 // all of their space.
@@ -78,7 +78,7 @@ func (l *Ledger) grant(d *Dir) (ready []int) {
 		}
 		l.taken[d] += state.DiskNeeded(size, l.headroom)
 		l.queues[d] = l.queues[d][1:]
-		l.lacking[i]--
+		l.awaitedDirs[i]--
 		if l.HasSpace(i) {
 			ready = append(ready, i)
 		}

@@ -8,9 +8,9 @@ import (
 )
 
 // If disk space is tight, the order of the moves decides whether all of them fit. A large copy needs more headroom than
-// a small one, and some copies need the space that others free. So the plan gives each such move a turn, which is its
-// position in that order. No copy takes space that a move with an earlier turn needs. The first waiting move then fits
-// once the running ones have ended, however long each copy takes.
+// a small one, and some copies need the space that others free. So the plan numbers the moves to brokers that are
+// short of space, and calls that number the move's turn. No copy takes space that a move with an earlier turn needs.
+// The first waiting move then fits once the running ones have ended, however long each copy takes.
 
 // Move is the reassignment of a partition, as far as it affects brokers that are short of space (see IsTight).
 type Move struct {

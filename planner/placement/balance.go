@@ -60,6 +60,7 @@ func (m *model) unavailableBrokers() (unavailable []int16) {
 	return unavailable
 }
 
+// changesAnyList reports whether any partition gets other brokers or another preferred leader.
 func (m *model) changesAnyList() bool {
 	return slices.ContainsFunc(m.partitions, func(p partition) bool { return !p.keepsBrokersAndLeader() })
 }
@@ -100,8 +101,8 @@ func (m *model) afterPlan() *model {
 			p := &m.topics[i].partitions[j]
 			t.Partitions[j] = p.afterPlan()
 			if len(p.Lost) > 0 && len(m.Sites) > 0 {
-				// The lost replica is no longer in the list, so bounds that are computed again would ignore
-				// its rack. The other racks of the site could then take more replicas.
+				// Keep the present bounds. The lost replica is no longer in the list, so new bounds would ignore
+				// its rack, and let the other racks of the site take more replicas.
 				t.Partitions[j].Bounds = p.bounds
 			}
 		}

@@ -88,8 +88,8 @@ var (
 )
 
 // widen returns the widths to try next, after a search has failed to reach the bands. The argument excess
-// says by how much it failed in each measure. Traffic is the noisiest measure, and most needs the gap between band
-// and limit. So the bands for traffic widen only if the search failed in traffic.
+// says by how much it failed in each measure. Traffic is noisy, so it needs a large gap between band and limit.
+// The bands for a measure of traffic therefore widen only if the search failed in that measure.
 func widen(widths, excess loads) loads {
 	for m := range Measure(measureCount) {
 		if m.isTraffic() && excess[m] == 0 {
@@ -117,13 +117,12 @@ const (
 // the rules keep the broker far from its share. The center then moves just far enough for the band
 // to include the reachable load.
 //
-// Take a share of 100 GB, a tolerance of 10 % and a reachable load of 80 GB. The center is then 84 GB, and the
-// narrow band is 77 to 91 GB.
+// Take a share of 100 GB, a tolerance of 10 % and a reachable load of 80 GB. The narrow band extends 7 GB to each side
+// of the center. It must end at least 3 GB below the reachable load (see reachMargin). So the center can be at most
+// 7 - 3 = 4 GB above that load. The center is then 84 GB, and the band is 77 to 91 GB.
 func (b *balancer) center(c *constraint, m Measure) float64 {
-	// A narrow band must extend reachMargin beyond the reachable load. The rest of its width is how far the center
-	// can be from that load.
-	spareWidth := narrowWidths[m] - reachMargin
-	maxOffset := spareWidth * b.Balance.Tolerance * max(c.share, c.reachable)
+	offsetInTolerances := narrowWidths[m] - reachMargin
+	maxOffset := offsetInTolerances * b.Balance.Tolerance * max(c.share, c.reachable) // This is 4 GB in the example.
 	return clamp(c.share, c.reachable-maxOffset, c.reachable+maxOffset)
 }
 

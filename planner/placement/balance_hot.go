@@ -10,8 +10,9 @@ import "slices"
 // A broker's share is the load that it should have. Its limit is the range around the share that the tolerance allows.
 // Its band is the range that the search tries to reach.
 
-// searchAroundHotPartitions searches from the present placement, and returns a checkpoint of that start. If the brokers
-// of hot partitions gain too little, it widens their bands and searches again.
+// searchAroundHotPartitions runs the search, and leaves the result in b. If the traffic on the brokers of hot
+// partitions falls too little, it discards the result and searches again with wider bands. It returns a checkpoint of
+// the placement before the search, with the wider bands if it has used them.
 func (b *balancer) searchAroundHotPartitions() (start checkpoint) {
 	start = b.save()
 	inBefore, outBefore := b.hotPeak(NetworkIn), b.hotPeak(NetworkOut)
@@ -34,8 +35,14 @@ func (b *balancer) searchAroundHotPartitions() (start checkpoint) {
 	if len(missedGoals) == 0 {
 		return start
 	}
+	return b.searchWithWiderBands(start, missedGoals)
+}
+
+// searchWithWiderBands returns to a checkpoint, tolerates the hot partitions in the given measures, and searches again.
+// It returns a checkpoint with the same placement as start, but with the wider bands and limits.
+func (b *balancer) searchWithWiderBands(start checkpoint, measures []Measure) checkpoint {
 	b.restore(start)
-	for _, m := range missedGoals {
+	for _, m := range measures {
 		b.tolerateHotPartitions(m)
 		b.triggered[m] = false // setLimits sets it again if a load is outside of even the widened limit.
 	}
@@ -69,12 +76,14 @@ func (b *balancer) hotPeak(m Measure) (peak float64) {
 	return peak
 }
 
-// tolerateHotPartitions lets each broker with a hot partition keep its other traffic, up to one share for each hot
-// partition. The remaining brokers then get less traffic, so their bands extend downward by the same total. A band
-// is raised no higher than its broker's present load. So a plan never moves back traffic that an earlier plan removed.
+// tolerateHotPartitions widens the bands, so that a broker with a hot partition can keep its other traffic.
 //
-// The exception is a broker to which a second hot partition adds more than the tolerance. Separating the two partitions
-// is worth the copies.
+// Take a share of 100 MB/s, a band of 93 to 107 MB/s, and a broker with a hot partition and a capped load of 150 MB/s.
+// The top of its band rises to 150 MB/s. It rises no further, so that traffic that an earlier plan removed does not
+// come back. The broker now keeps 50 MB/s more than its share, and the brokers without a hot partition lack that
+// traffic. So the bottoms of their bands fall by 50 MB/s in total.
+//
+// A band rises by at most one share for each hot partition on its broker.
 func (b *balancer) tolerateHotPartitions(m Measure) {
 	hotOn := b.hotLoads(m)
 	var totalSurplus, otherShares float64
@@ -84,6 +93,7 @@ func (b *balancer) tolerateHotPartitions(m Measure) {
 			otherShares += c.share
 			continue
 		}
+		// If further hot partitions add more than the tolerance to the hottest one, separating them is worth the copies.
 		if worthSeparating := hot.sum > hot.highest*(1+b.Balance.Tolerance); worthSeparating {
 			continue
 		}

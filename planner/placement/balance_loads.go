@@ -147,7 +147,8 @@ func (b *balancer) capHeavyPartitions() {
 				tolerated := max(b.Balance.Tolerance*share, b.negligible(broker, m))
 				newCap = max(newCap, share+filled*tolerated)
 			}
-			// heaviest counts the partitions with the present cap, so it equals that cap once there is one.
+			// Lower the cap only if that makes the heaviest partition noticeably lighter. Once there is a cap,
+			// heaviest equals it, so this compares the new cap with the previous one.
 			if newCap < heaviest[m]*converged {
 				b.loadCap[m] = newCap
 				lowered = true

@@ -180,15 +180,15 @@ func (b *balancer) run(budget int64) (overBudget bool) {
 	if !triggered {
 		return false
 	}
-	start := b.searchAroundHotPartitions() // b now has the result, and start the placement before the search.
-	if !b.isWorthwhile(start) {
-		b.restore(start)
+	beforeSearch := b.searchAroundHotPartitions()
+	if !b.isWorthwhile(beforeSearch) {
+		b.restore(beforeSearch)
 		return false
 	}
 	if b.spent <= budget {
 		return false
 	}
-	b.searchWithin(budget, start)
+	b.searchWithin(budget, beforeSearch)
 	return true
 }
 
@@ -211,7 +211,8 @@ func (b *balancer) searchWithin(budget int64, start checkpoint) {
 	b.budget = budget
 	b.descend(initialMultiplier, compromiseMultiplier)
 	madeProgress := b.spent > 0 && b.excess().sum() < start.excess.sum()
-	if !madeProgress && !b.isWorthwhile(start) {
+	keepResult := madeProgress || b.isWorthwhile(start)
+	if !keepResult {
 		b.restore(start)
 	}
 }

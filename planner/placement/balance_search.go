@@ -2,18 +2,19 @@ package placement
 
 import "slices"
 
-// This file has the search of the second stage, which is a penalty method. A load outside of its
-// band violates a constraint. Its penalty is about the square of the distance, times the
-// constraint's multiplier. The search takes a step, such as moving one replica, if the step saves
-// more in penalties than it costs.
+// This file has the search of the second stage, which is a penalty method.
+//
+// An item is a partition. A constraint is one measure, such as DiskUse, on one broker. Its share is
+// the load that the broker should have, and its band is the range that the search tries to reach.
+//
+// A load outside of its band violates the constraint. The penalty is about the square of the distance,
+// times the constraint's multiplier. The search takes a step, such as moving one replica, if the step
+// saves more in penalties than it costs.
 //
 // The multipliers start so low that only leader changes are worth their cost. They rise for each
 // constraint that stays violated, so copies follow in the order of their gain per byte. Costs are
 // measured against the cluster before the plan. So undoing a step saves its cost, and choosing
-// another target for a copy is free.
-//
-// An item is a partition. A constraint is one measure, such as DiskUse, on one broker. Its share is
-// the load that the broker should have, and its band is the range that the search tries to reach.
+// another target for a planned copy is free.
 
 // These constants control the multipliers of penalties. For scale, copying all data of an average
 // broker costs about 1.
@@ -246,10 +247,12 @@ func (b *balancer) undoMarginalSteps() {
 	}
 }
 
-// centerTraffic brings NetworkOut closer to the shares than the bands require, as far as that is
-// possible without copying more bytes. It does so only if there are heavy partitions. If a few
-// partitions make up a broker's traffic, their noise does not average out. The next measurement
-// could then be so far outside of the band that it causes another plan.
+// centerTraffic leaves a margin for noise in the measured traffic. If a few heavy partitions make up a broker's
+// traffic, their noise does not average out. The next measurement could then be so far outside of the band
+// that it causes another plan.
+//
+// So if there is a heavy partition, centerTraffic brings NetworkOut closer to the shares than the bands
+// require. It copies no more bytes for that.
 func (b *balancer) centerTraffic(widths loads) {
 	const rounds = 5
 	const centeredWidth = 0.3 // Widths are fractions of the tolerance.

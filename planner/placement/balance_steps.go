@@ -97,8 +97,9 @@ func (b *balancer) leaderDelta(it *item, broker int16, sign float64) float64 {
 	return sum
 }
 
-// replicaPenaltyBound treats l as the slopes of a broker. It returns a lower bound for how the
-// broker's penalty changes if it gets a replica with the given load.
+// replicaPenaltyBound estimates how a broker's penalty changes if it gets a replica with the given load. The
+// receiver has the broker's slopes, and the estimate is slope times load. Getting the replica adds at least
+// that much to the penalty, and losing the replica saves at most that much.
 func (l *loads) replicaPenaltyBound(load *loads) float64 {
 	return l[DiskUse]*load[DiskUse] + l[NetworkIn]*load[NetworkIn] + l[ReplicaCount]
 }
@@ -114,17 +115,21 @@ func (l *loads) leaderPenaltyBound(load *loads) float64 {
 // reading their partition, which would be a cache miss.
 func (b *balancer) canGain(it *item) bool {
 	load := &it.load
-	// handover is the cost of an election, minus what the present leader's broker gains by no longer leading.
-	handover := it.electionCost - b.slopes[it.oldLeader].leaderPenaltyBound(load)
-	// The target of a copy also becomes the leader only if that is a gain.
-	leaderArrival := min(0, handover+b.lowestSlopes.leaderPenaltyBound(load))
-	cheapestCopy := it.copyCost + b.lowestSlopes.replicaPenaltyBound(load) + leaderArrival
+	// Any change of leader costs an election, and relieves the old leader's broker.
+	oldLeaderSaves := b.slopes[it.oldLeader].leaderPenaltyBound(load)
+	netElectionCost := it.electionCost - oldLeaderSaves
+
+	// No target for a copy is better than a broker with the lowest slope in every measure. The target can
+	// also become the leader, which counts only if it is a gain.
+	deltaIfTargetLeads := netElectionCost + b.lowestSlopes.leaderPenaltyBound(load)
+	cheapestCopy := it.copyCost + b.lowestSlopes.replicaPenaltyBound(load) + min(0, deltaIfTargetLeads)
+
+	// Each of the item's brokers could give its replica away, or become the leader.
 	for _, broker := range it.brokers {
 		slopes := &b.slopes[broker]
-		// Giving a replica away saves at most the penalty that the slopes predict for getting one.
-		gainsByGivingAway := slopes.replicaPenaltyBound(load) > cheapestCopy
-		gainsByLeading := handover+slopes.leaderPenaltyBound(load) < 0
-		if gainsByGivingAway || gainsByLeading {
+		savedByGivingAway := slopes.replicaPenaltyBound(load)
+		deltaIfBrokerLeads := netElectionCost + slopes.leaderPenaltyBound(load)
+		if savedByGivingAway > cheapestCopy || deltaIfBrokerLeads < 0 {
 			return true
 		}
 	}
@@ -185,8 +190,8 @@ func (f *stepFinder) considerMovesFrom(from int16) {
 	if copyDelta+f.lowestArrivalDelta(&f.lowestSlopes) >= f.bestDelta {
 		return // Even a target with the lowest slopes could not beat the best step so far.
 	}
-	// If relieving the source does not pay for the copy by itself, only an underloaded target can
-	// make the move a gain.
+	// If relieving the source pays for the copy by itself, any broker is worth trying. Otherwise only an
+	// underloaded target can make the move a gain.
 	var slopesWithinBands loads // They are all 0.
 	gainsAnywhere := copyDelta+f.lowestArrivalDelta(&slopesWithinBands) < f.bestDelta
 	for i := range it.topic.groups {
@@ -317,8 +322,8 @@ func (b *balancer) takeStep(s step) {
 // isAllowed reports whether the partition's rules, the budget and the disks allow a step. If only the target's
 // disk prevents the step, isAllowed also records that in lackedSpace.
 func (b *balancer) isAllowed(s step) bool {
-	// In both cases, a step can only choose other targets for the copies and elections that are planned anyway.
-	if b.onlyFreeSteps || !s.Movable {
+	// A free step adds no copy and no election. It can choose other targets for the ones that are planned anyway.
+	if mustBeFree := b.onlyFreeSteps || !s.Movable; mustBeFree {
 		addsElection := s.movesLeader() && s.leader == s.oldLeader
 		movesOldReplica := s.wasOn(s.from)
 		if addsElection || movesOldReplica {
@@ -453,8 +458,8 @@ func (b *balancer) keepsReplicasSpread(s step) bool {
 	topicReplicas := float64(len(s.topic.partitions) * len(s.brokers))
 	shareByWeight := counts.replicasPerWeight * b.weight(s.to)
 	shareByCapacity := b.constraints[s.to][DiskUse].fraction * topicReplicas
-	mostBeforeStep := b.maxConcentration * max(shareByWeight, shareByCapacity)
-	return float64(counts.replicas[s.to]) <= mostBeforeStep
+	limit := b.maxConcentration * max(shareByWeight, shareByCapacity)
+	return float64(counts.replicas[s.to]) <= limit // A broker at the limit can still get this one replica.
 }
 
 // concentrationLimit returns the factor by which a broker can exceed its share of a topic's
@@ -497,9 +502,11 @@ func (b *balancer) keepsLeadersSpread(s step) bool {
 // spreadDelta returns how the cost of a topic's uneven leaders changes if a broker gets or loses one of them.
 // That cost grows with the square of the broker's distance from its share of the topic.
 func (b *balancer) spreadDelta(it *item, broker int16, sign float64) float64 {
-	// With this factor, an election pays for itself if one broker leads three units more of the topic than the other.
+	// spreadCost sets how uneven a topic must be to justify an election. Take two brokers with a share of 4 leaders
+	// each. If they lead 6 and 3 partitions, moving a leader saves more than its election costs. With 5 and 3, it
+	// saves less.
 	const spreadCost = 0.6
-	// A unit is one leader, or this fraction of the share in a large topic.
+	// A large topic can be more uneven. Its distances count in units of this fraction of the share, not in leaders.
 	const spreadUnit = 0.15
 	counts := b.countsOf(it.topic)
 	share := counts.leadersPerWeight * b.weight(broker)

@@ -27,8 +27,8 @@ type halfSwap struct {
 	step
 	// moved is the load that the step gives to the other broker.
 	moved loads
-	// delta is the cost of the step, without the change of penalties.
-	delta float64
+	// addedCost is the result of step.cost. It includes no penalties.
+	addedCost float64
 	// spreadDelta is how the step changes the cost of its topic's uneven leaders.
 	spreadDelta float64
 }
@@ -112,7 +112,7 @@ func (b *balancer) bestSwap(broker int16, items [][]*item) swap {
 		for _, get := range b.halfSwaps(items[partner], partner, broker) {
 			for i := range gives {
 				give := &gives[i]
-				delta := give.delta + get.delta
+				delta := give.addedCost + get.addedCost
 				// If the brokers trade two leaderships of one topic, each leads as many of its partitions as before.
 				leadersCancel := give.topic == get.topic && give.movesLeader() && get.movesLeader()
 				if !leadersCancel {
@@ -149,7 +149,7 @@ func (b *balancer) halfSwaps(items []*item, from, to int16) (out []halfSwap) {
 		if !changesSomething || !b.isAllowed(s) {
 			continue
 		}
-		half := halfSwap{step: s, delta: s.cost()}
+		half := halfSwap{step: s, addedCost: s.cost()}
 		if s.movesLeader() {
 			half.spreadDelta = b.spreadDelta(it, from, loses) + b.spreadDelta(it, to, gets)
 		}

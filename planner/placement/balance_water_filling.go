@@ -22,7 +22,7 @@ type waterFillNode struct {
 	brokers []*waterFillBroker
 	// added has the load that the pool has added to each of the brokers.
 	added []float64
-	// perBroker is the most that one broker can get, which is one replica of each partition.
+	// perBroker is the most that one broker can get: the load of one replica of each of the pool's partitions.
 	perBroker float64
 }
 
@@ -35,8 +35,8 @@ func (n *waterFillNode) addBroker(b *waterFillBroker) {
 
 func (n waterFillNode) isEmpty() bool { return len(n.brokers)+len(n.children) == 0 }
 
-// waterFill adds the load of pools to their brokers. It takes the root of each pool's tree. It
-// redistributes one pool at a time while the others stay fixed, and repeats that until the loads converge
+// waterFill adds the load of pools to their brokers. The argument has the root of each pool's tree. The
+// function redistributes one pool at a time while the others stay fixed, and repeats that until the loads converge
 // (coordinate descent).
 func waterFill(roots []waterFillNode) {
 	const maxSweeps = 20

@@ -40,15 +40,18 @@ func (m *model) marginalSkew(b int16, count int32) int64 {
 // topicTotals has the number of a topic's replicas or leaders, and the total weight of the brokers
 // that share them. Both are zero if no broker has a weight above 1.
 //
-// The weight includes Topic.Unusable. Otherwise a broker that restarts, or that drains outside of
-// the plan's scope, would change all shares and so cause moves.
+// The brokers in Topic.Unusable add their weight too. Otherwise a broker that restarts, or that drains
+// outside of the plan's scope, would change all shares and so cause moves.
 type topicTotals struct{ units, weight int64 }
 
-// marginalTopicSkew is like marginalSkew, for the replicas or leaders of one topic. The difference is that rounding a
-// share up costs the same on every broker. Otherwise the broker with the highest weight would get every small topic.
+// marginalTopicSkew is like marginalSkew, for the replicas or leaders of one topic.
+//
+// With marginalSkew, the first replica is cheapest on the broker with the highest weight. That broker would get
+// every small topic. To prevent that, this function makes one exception.
 //
 // A broker's share is its part of the topic, in proportion to its weight. If the share is 2.4 replicas, the third
-// replica rounds it up.
+// replica rounds it up. If the share is 0.3, the first one does. A replica that rounds a share up costs the same on
+// every broker, so the later parts of the cost decide who gets it.
 func (m *model) marginalTopicSkew(totals topicTotals, b int16, count int32) int64 {
 	if hasWeightedBrokers := totals.weight > 0; hasWeightedBrokers {
 		// These three numbers are multiplied by totals.weight, which keeps them whole.

@@ -11,8 +11,10 @@ import (
 // computes the loads.
 
 // orderFollowers returns the final replica lists of all partitions, one after another in one array.
-// partition.slotsIn returns one of them. Lists that change anyway get the order that gives the most even load after a
-// failure. Other lists are reordered only for a Promoted broker, or if the problem has a Balance.
+// partition.slotsIn finds a partition's list in that array.
+//
+// Lists that change anyway get the order that gives the most even load after a failure. Other lists are
+// reordered only for a Promoted broker, or if the problem has a Balance.
 func (m *model) orderFollowers() []int16 {
 	lists := m.orderChangedLists()
 	m.promote(secondPlace, lists)
@@ -254,7 +256,8 @@ func lowersPeak(measure Measure, before, after [failureKinds]failoverPeak, fract
 
 // redirectForFailures looks at partitions whose first follower is a new copy. If a failure of the leader would
 // overload that follower, it sends the copy to another broker in the same rack. The move must pass staysInBands.
-// Only this helps a partition with two replicas, which has no order of followers to choose.
+//
+// A partition with two replicas has no order of followers to choose, so it needs a move to get another successor.
 func (b *balancer) redirectForFailures() {
 	measure, ok := b.failoverMeasure()
 	if !ok || b.copiesAtMost(0) { // Without copied bytes, there is nothing to redirect.

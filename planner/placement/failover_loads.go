@@ -243,8 +243,8 @@ func (f *failoverLoads) penalty(failure *failure, b int16, extraLoad float64) fl
 // penaltyChange returns how the sum of penalties changes if a partition with the given leader gets other
 // successors. The last two arguments are its present and its new successors.
 //
-// Both have the same loads, and have none for the same kinds of failure. The order of the followers
-// changes who takes over, but not how many replicas survive.
+// The order of the followers changes who takes over, but not how many replicas survive. So present.loads
+// also applies to next. And if a failure leaves no successor in present, it leaves no successor in next either.
 func (f *failoverLoads) penaltyChange(leader int16, present, next successors) (sum float64) {
 	for kind, from := range present.brokers {
 		if to := next.brokers[kind]; to != from {

@@ -64,8 +64,8 @@ func (f *failoverLoads) takeBestOrder(
 		}
 		return fixedCost
 	}
-	// delta is how an order changes the sum of penalty and cost. An order is taken if its delta is below lowest.
-	// An equally good order has a delta of about 0, so it passes only if lowest starts just above 0.
+	// lowest is the change of penalty plus cost that an order must beat. An equally good order has a change
+	// of about 0, so it passes only if lowest starts just above 0.
 	lowest := -roundingError
 	if takesTies {
 		lowest = roundingError
@@ -90,23 +90,26 @@ func (f *failoverLoads) takeBestOrder(
 // otherOrders yields the orders of a list that can result in other successors. It reuses one buffer
 // for all of them. The second replica always matters. The third matters only if the second fails
 // together with the leader, because it is in the same rack or site.
+//
+// For [1 2 3 4] in four racks and no sites, it yields [1 3 2 4] and [1 4 2 3]. If brokers 1 and 2 share a rack,
+// it also yields [1 2 4 3].
 func (f *failoverLoads) otherOrders(list []int16) iter.Seq[[]int16] {
 	return func(yield func([]int16) bool) {
-		// The replica at index second moves to the second place. Then the one at index third moves to the third place.
-		for second := 1; second < len(list); second++ {
-			thirdMatters := f.failTogether(list[0], list[second], rackFails) ||
-				f.failTogether(list[0], list[second], siteFails)
-			lastThird := 2 // The loop then runs once, and leaves the third place as it is.
+		const secondIndex, thirdIndex = 1, 2
+		// i picks the second replica. Once that replica has moved, j picks the third from the ones behind it.
+		for i := secondIndex; i < len(list); i++ {
+			thirdMatters := f.failTogether(list[0], list[i], rackFails) || f.failTogether(list[0], list[i], siteFails)
+			lastChoice := thirdIndex // The only choice is the replica that is third anyway.
 			if thirdMatters {
-				lastThird = max(2, len(list)-1)
+				lastChoice = max(thirdIndex, len(list)-1)
 			}
-			for third := 2; third <= lastThird; third++ {
-				if isPresentOrder := second == 1 && third == 2; isPresentOrder {
+			for j := thirdIndex; j <= lastChoice; j++ {
+				if isPresentOrder := i == secondIndex && j == thirdIndex; isPresentOrder {
 					continue
 				}
 				f.tried = append(f.tried[:0], list...)
-				moveForward(f.tried, second, 1)
-				moveForward(f.tried, third, 2)
+				moveForward(f.tried, i, secondIndex)
+				moveForward(f.tried, j, thirdIndex)
 				if !yield(f.tried) {
 					return
 				}

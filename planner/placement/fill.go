@@ -61,8 +61,8 @@ func (f *filler) repack(partitions []*partition) {
 	}
 }
 
-// complete chooses brokers for the missing replicas of a partition. One replica must be on a broker whose leader rank
-// is p.neededRank or better (lower). If there is no such replica yet, the first new one goes to such a broker.
+// complete chooses brokers for the missing replicas of a partition. The partition needs one replica on a broker whose
+// leader rank is p.neededRank or better (lower). If no kept replica meets that need, the first new replica must.
 func (f *filler) complete(p *partition) {
 	for i, b := range p.brokers {
 		if b != none {

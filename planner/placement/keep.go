@@ -44,8 +44,8 @@ func (s selection) isWorseThan(than selection) bool {
 	return cmp.Or(cmp.Compare(len(s.brokers), len(than.brokers)), cmp.Compare(s.inSync, than.inSync)) < 0
 }
 
-// choose returns the replicas of a partition that stay, and its neededRank. The partition must end up with a replica
-// of that leader rank or a better one. Rank 0 is the best, and anyRank requires nothing.
+// choose returns the replicas of a partition that stay. It also returns neededRank: the partition must end up with
+// a replica whose leader rank is neededRank or better. Rank 0 is the best, and anyRank requires nothing.
 //
 // If the topic has a leader preference, choose looks for the best leader rank that one replica can
 // have without an extra copy. If the preference is required, it can also drop a replica to make

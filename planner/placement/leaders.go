@@ -153,7 +153,7 @@ func (l *leaderChooser) rankFor(p *partition, b int16) int16 {
 // leader. bestRank is the partition's bestCandidateRank.
 func (l *leaderChooser) canKeepLeading(p *partition, b, bestRank int16) bool {
 	hasUndemotedCandidate := bestRank < demotedRank
-	// A leader that is down can stay first in the list, unless a demoted broker then leads where another one could.
+	// Take [1 2 3], where 1 is down and 2 is demoted. While 1 stays first, Kafka lets 2 lead. So 3 must replace 1.
 	if l.isDown(b) && hasUndemotedCandidate && l.failsOverToDemoted(p) {
 		return false
 	}
@@ -227,8 +227,8 @@ func (l *leaderChooser) spread(t *topic, open []*partition) {
 	l.flow.optimize(l)
 }
 
-// leastBusyReplica returns, among the replicas that can lead an open partition, the one whose
-// broker leads the fewest partitions.
+// leastBusyReplica returns, among the replicas that can lead an open partition, the one on which
+// another leader costs least. The topic's own leaders count first, and those of all topics break ties.
 func (l *leaderChooser) leastBusyReplica(unit int32) int16 {
 	p := l.open[unit]
 	best := int16(none)

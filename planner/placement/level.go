@@ -61,8 +61,8 @@ func (m *model) levelReplicas() {
 }
 
 // isFreeMove reports whether a replica of the placement so far can go to another broker at no cost. A copy can get
-// another target. A kept replica can be exchanged for a dropped replica, unless the dropped replica matters less to
-// clients or has a worse leader rank.
+// another target. A dropped replica can stay in place of a kept one. For that, it must matter at least as much to
+// clients, and its leader rank must be at least as good.
 func (p *partition) isFreeMove(from, to int16) bool {
 	if !p.wasOn(from) {
 		return !p.wasOn(to)
@@ -245,7 +245,7 @@ func (l *leveler) ignoreSmallDifferences(choices []openChoice) {
 		}
 	}
 	if toBottlenecks > copied/2 {
-		return // The run waits for those brokers anyway, so ignoring the differences saves no time.
+		return // The bottlenecks receive most bytes and set the run's duration, so equal amounts save no time.
 	}
 	// Move each load toward the fair amount, by at most 10 % of it. With a fair 100 GB, 95 counts as 100, and 80 as 90.
 	for _, b := range l.usable {
@@ -351,7 +351,8 @@ func (l *leveler) gain(from, to int16, moved *loads) (sum float64) {
 	// closeEnough is that threshold, as a fraction of a share.
 	const closeEnough = 0.005
 	for _, m := range l.measures {
-		// The squared loads change by the moved load times the brokers' difference halfway through the move.
+		// Compare the brokers as they are halfway through the move. With equal shares and loads of 10 and 4, moving 2
+		// compares 9 with 5. The product 2 * (9 - 5) is half of what the squared loads fall: from 10² + 4² to 8² + 6².
 		source := (l.load[from][m] - moved[m]/2) * l.perShare[from][m]
 		target := (l.load[to][m] + moved[m]/2) * l.perShare[to][m]
 		sum += l.measureScale[m] * (moved[m]*(source-target) - math.Abs(moved[m])*closeEnough)
@@ -392,7 +393,7 @@ func (l *leveler) moveToBest(c *openChoice, tries int, round int32) bool {
 		if skewChange > bestSkewChange {
 			continue
 		}
-		// skewChange is now 0 or less. A move that makes the topic more even may upset the numbers of replicas.
+		// A new replica must not upset the brokers' replica counts, unless the move makes its topic more even.
 		if skewChange == 0 && c.isNew() && l.upsetsCounts(*c.broker, to) {
 			continue
 		}

@@ -41,8 +41,8 @@ func (c openChoice) isRedirectable() bool {
 
 // redirectCopies is one round of spareFullerDisks. It reports whether any copy got another target.
 func (l *leveler) redirectCopies(copies []openChoice) (redirected bool) {
-	// A disk is too full if it ends more than maxAboveMean above a mean, which is never below the emptiest disk.
-	// So a disk that ends at or below lowestLimit cannot be too full, and its copies are skipped to save time.
+	// To save time, skip the disks that cannot be too full. If the emptiest disk ends 40 % full, every mean is
+	// at least 40 %. So no disk up to 50 % is too full.
 	lowestLimit := l.leastUsed() + maxAboveMean
 	for i := range copies {
 		c := &copies[i]

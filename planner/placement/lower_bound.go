@@ -85,22 +85,23 @@ func (m *model) forcedCopies(p *partition) int {
 // must arrive: the first broker could as well keep its third replica. If they hold 4, 3 and 0 and
 // end with 3, 2 and 2, two replicas must arrive at the last broker.
 func (m *model) forcedArrivals(t *topic, before, after []int32) (n int) {
-	// Only the last replica that a broker gains can be a tie. lastArrivals counts these replicas, and its key is the
-	// skew (unevenness) that such a replica adds. A broker that loses replicas could keep one of them instead. If
-	// that adds the same skew, the topic is just as even, and one arrival with that key is not needed.
+	// Only the last replica that a broker gains can be a tie. That arrival is not needed if a broker that loses
+	// replicas could keep one more, at the same skew (unevenness). So both maps count brokers by the skew that
+	// the one replica adds.
 	lastArrivals := map[int64]int{}
+	couldKeepOneMore := map[int64]int{}
 	for _, b := range t.Eligible {
 		switch {
 		case before[b] > after[b]:
-			lastArrivals[m.marginalTopicSkew(t.replicaTotals, b, after[b])]--
+			couldKeepOneMore[m.marginalTopicSkew(t.replicaTotals, b, after[b])]++
 		case before[b] < after[b]:
 			lastArrivals[m.marginalTopicSkew(t.replicaTotals, b, after[b]-1)]++
 			allButLast := after[b] - before[b] - 1
 			n += int(allButLast)
 		}
 	}
-	for _, arrivals := range lastArrivals {
-		n += max(0, arrivals)
+	for skew, arrivals := range lastArrivals {
+		n += max(0, arrivals-couldKeepOneMore[skew])
 	}
 	return n
 }

@@ -267,7 +267,7 @@ func (m *model) partitionAt(slot int32) *partition { return &m.partitions[m.part
 // weight returns a broker's weight, which is at least 1.
 func (m *model) weight(b int16) float64 { return float64(max(1, m.Brokers[b].Weight)) }
 
-// firstAlive returns the first live broker of a list, or none. It skips the broker in the last argument.
+// firstAlive returns the first live broker of a list other than except, or none.
 func (m *model) firstAlive(list []int16, except int16) int16 {
 	for _, b := range list {
 		if b != except && m.Brokers[b].Alive {

@@ -9,7 +9,7 @@ func canCountPairs(brokers int) bool {
 
 // pairCounts counts how many partitions each pair of brokers shares. If two brokers share many
 // partitions and one of them fails, the other takes over most of its work. So among equally good
-// brokers, a replica goes to the one that shares the fewest partitions with its other replicas.
+// brokers, a replica goes to the one that shares the fewest partitions with the rest of the replica list.
 type pairCounts struct {
 	brokers int
 	// counts is nil if the cluster has too many brokers. All pairs then count as equal.

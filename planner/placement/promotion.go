@@ -8,6 +8,9 @@ import (
 // This file ends a demotion: a Promoted broker gets its share of the first and of the second places in its replica
 // lists. Kafka does not remember the earlier order, so the broker can get other partitions than it had. It gets its
 // share of the traffic, too, if the rates are known. Nothing is copied.
+//
+// A place is a position in a replica list, and its holder is the broker at that position. In [3 1 2], broker 3 holds
+// the first place, and broker 1 the second.
 
 // These are the places in a replica list that a promotion changes: the preferred leader and its successor.
 const (
@@ -59,22 +62,20 @@ func (m *model) promote(place int, lists []int16) {
 		if len(p.brokers) <= place || p.leader == none {
 			continue
 		}
-		peers := r.peers(p)
-		// The broker that has the place gains 1 in surplus. Each peer's part of the place is then subtracted.
+		contenders := r.contenders(p)
 		r.countHolder(p, 1)
-		for _, b := range peers {
-			if !p.topic.BalancesLeaders {
-				r.share[b] += 1 / float64(len(peers))
-				r.surplus[b] -= 1 / float64(len(peers))
-			}
+		r.addShares(p, contenders)
+		for _, b := range contenders {
 			if m.Brokers[b].Promoted && p.canPromote() {
 				candidates[b] = append(candidates[b], p)
 			}
 		}
 	}
+	// First, each broker gets the places that the leader rules of the topics give it.
 	for b := range int16(len(m.Brokers)) {
-		r.handOver(candidates[b], b, r.ruleAsks)
+		r.handOver(candidates[b], b, r.leaderRulesFavor)
 	}
+	// Then a broker that is still well below its share gets more.
 	for b := range int16(len(m.Brokers)) {
 		lacking := -r.surplus[b]
 		tolerated := (1 - promoteBelow) * r.share[b]
@@ -108,8 +109,8 @@ type promoter struct {
 // holder returns the broker that has the place in a partition's list.
 func (r *promoter) holder(p *partition) int16 { return p.slotsIn(r.lists)[r.place] }
 
-// peers returns the replicas that can take the place: those with the best leader rank.
-func (r *promoter) peers(p *partition) []int16 {
+// contenders returns the replicas that can take the place: those with the best leader rank.
+func (r *promoter) contenders(p *partition) []int16 {
 	rest := p.slotsIn(r.lists)[r.place:]
 	best := int16(anyRank)
 	for _, b := range rest {
@@ -141,6 +142,18 @@ func (r *promoter) countHolder(p *partition, n int32) {
 	}
 }
 
+// addShares divides the place in a partition's list equally among the contenders. With three contenders, each one's
+// share grows by a third, and so its surplus falls by a third.
+func (r *promoter) addShares(p *partition, contenders []int16) {
+	if p.topic.BalancesLeaders {
+		return
+	}
+	for _, b := range contenders {
+		r.share[b] += 1 / float64(len(contenders))
+		r.surplus[b] -= 1 / float64(len(contenders))
+	}
+}
+
 // gain returns by how much the skew of a partition's group falls if broker b gets the place.
 func (r *promoter) gain(p *partition, b int16) int64 {
 	var totals topicTotals // A group for the second place spans several topics, so no topic's totals apply to it.
@@ -150,9 +163,9 @@ func (r *promoter) gain(p *partition, b int16) int64 {
 	return -r.skewChange(totals, r.countsOf(p), r.holder(p), b)
 }
 
-// ruleAsks reports whether the topic's own leader rules give the place to broker b. This matters for a Passive
+// leaderRulesFavor reports whether the topic's own leader rules give the place to broker b. This matters for a Passive
 // topic: its rules cause no changes by themselves, so no earlier step has applied them.
-func (r *promoter) ruleAsks(p *partition, b int16) bool {
+func (r *promoter) leaderRulesFavor(p *partition, b int16) bool {
 	evensTopic := r.place == firstPlace && p.topic.EvenLeaders && r.gain(p, b) > 0
 	isPreferredToHolder := p.topic.rank(b) < p.topic.rank(r.holder(p))
 	return evensTopic || isPreferredToHolder
@@ -228,9 +241,11 @@ func (r *promoter) handOverBusy(partitions []*partition, b int16, isWanted func(
 	}
 }
 
-// handOver gives broker b the place in each partition for which a condition holds. It goes through the
-// partitions in rounds, and those with the highest gain come first. For the first place, each round begins with
-// busy partitions, until the traffic is even. If b still needs more places, it gets the quietest partitions.
+// handOver gives broker b the place in each partition for which isWanted is true. The answer can turn false once b
+// has enough places, so the order matters. Each round takes the partitions that reduce the skew most (see gain).
+//
+// For the first place, traffic decides the order within a round. Broker b gets busy partitions until the traffic is
+// even. After that, it gets the quietest partitions first.
 func (r *promoter) handOver(partitions []*partition, b int16, isWanted func(*partition, int16) bool) {
 	partitions = slices.Clone(partitions)
 	if r.place == firstPlace {

@@ -8,8 +8,8 @@ import (
 	"ballast/state"
 )
 
-// This file frees space on disks that cannot wait for the usual balancing. That prefers a few large copies, which
-// free nothing for hours. It is also paused while a broker is down.
+// This file frees space on disks that cannot wait for the usual balancing. Balancing prefers a few large copies,
+// which free nothing for hours. Balancing also pauses while a broker is down.
 
 // relieveDisks moves small replicas off each disk with less free space than Disk.NeededSoon. If the balance is
 // paused, it also relieves the disks that are nearly full. The copies count against Balance.MaxCopy.
@@ -56,7 +56,7 @@ func (m *model) relieveDisks(isPaused bool) {
 // quickestToMove returns the items with data on a broker, the smallest first. Items that would free only a tiny part of
 // the lacking bytes come last, the largest first.
 func (b *balancer) quickestToMove(from int16, lacking int64) []*item {
-	const maxUsefulCopies = 200 // An item is tiny if this many of its size would not free enough.
+	const maxUsefulCopies = 200 // An item is tiny if it frees less than 1/200 of the lacking bytes.
 	var useful, tiny []*item
 	for i := range b.items {
 		it := &b.items[i]

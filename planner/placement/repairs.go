@@ -70,8 +70,8 @@ func (m *model) copiesFit(p *partition, mustKeepReserve bool) bool {
 			return false
 		}
 		d := &m.disks[b]
-		// Deleted topics free their space only after the copies. freeAtEnd already counts this copy, so add it back.
-		freeBeforeCopy := d.freeAtEnd - d.Deleted + p.bytes()
+		freeAfterCopies := d.freeAtEnd - d.Deleted // Deleted topics free their space only after the copies.
+		freeBeforeCopy := freeAfterCopies + p.bytes()
 		if !logdirs.Fits(p.bytes(), freeBeforeCopy, m.Headroom) {
 			return true
 		}

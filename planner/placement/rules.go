@@ -167,8 +167,8 @@ func (m *model) boundsOf(t *topic, p *Partition) (bounds []Bound, brokersIn []in
 			m.domains.Add(brokersIn, m.rackOf[b], 1)
 		}
 	}
-	// A broker whose replica is lost cannot be used, so the next two loops subtract it. If a lower replication factor
-	// drops that replica, the spread must ignore the broker. So it is subtracted before the bounds are computed.
+	// A lost replica that is dropped without a replacement must not count for the spread. So its broker is
+	// subtracted before the bounds are computed.
 	for _, b := range p.Lost {
 		if t.isEligibleFor(p, b) && p.IsDropped(b) {
 			m.domains.Add(brokersIn, m.rackOf[b], -1)

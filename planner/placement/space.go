@@ -109,9 +109,10 @@ func (k *packing) fits(size int64, headroom float64) bool {
 	for _, bytes := range k.free {
 		totalFree += bytes
 	}
+	// Try a shortcut before packing. However the copies are packed, some log dir has at least meanLeft free.
 	meanLeft := (totalFree - k.copied) / int64(len(k.free))
 	if logdirs.Fits(largest, meanLeft, headroom) {
-		return true // However the copies are packed, some log dir has at least meanLeft.
+		return true
 	}
 	if !k.isPacked {
 		k.pack(headroom)

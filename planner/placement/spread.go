@@ -315,7 +315,7 @@ func (s *spreader) findSources(g int) (all []int16, cheapest int16) {
 // relaxArcsTo is the slow path of relaxArcs, for a broker that cannot take its group's cheapest
 // replica. From each of the sources, it offers the cheapest replica that this broker can take.
 func (s *spreader) relaxArcsTo(g int, sources []int16, to int16) {
-	// A source is skipped if even the smallest partition would make the target's disk too full for a move from there.
+	// The smallest partition fills the target's disk least. If a source cannot give that much, it can give nothing.
 	leastPressure := s.pressureWith(s.smallest, to, s.fitsAt())
 	for _, from := range sources {
 		if !s.disks[from].canGiveTo(leastPressure) {
@@ -351,7 +351,7 @@ func (s *spreader) relaxReturnArcs(p *partition) {
 			if mustStay || !s.canMove(p, from, to) || !s.accepts(p, from, to) {
 				continue
 			}
-			arcCost := cost{changeCount: -1} // The copy to the source is no longer needed.
+			arcCost := cost{changeCount: -1} // The replica returns to an old broker, which saves its copy.
 			if p.wasOn(from) {
 				// One old replica stays in place of another, which saves no copy.
 				arcCost = cost{disruption: p.disruption(from) - p.disruption(to)}

@@ -31,7 +31,8 @@ func (s *spreader) moveGreedily() (moved bool) {
 		s.move(best.slot, best.to)
 		moved = true
 		for g := range moves {
-			// The move above can make the rules forbid a cached move of another replica of the same partition.
+			// A cached move is stale if it depends on the load of one of the two brokers. It is also stale if the rules
+			// now forbid it, which can happen after another replica of its partition has moved.
 			slot := moves[g].slot
 			isForbidden := slot != none && !s.canGive(g, s.brokerOf[slot], slot)
 			if s.affects(from, g) || s.affects(best.to, g) || isForbidden {
@@ -89,7 +90,8 @@ func (s *spreader) bestMoveTo(g int, sources []int16) groupMove {
 	}
 	if best != nil {
 		if to := s.emptiestTarget(g, best); to != none {
-			return groupMove{sources: sources, slot: best.slot, to: to, cost: s.flow.nextUnit[to].minus(&best.gain)}
+			costOnTarget := &s.flow.nextUnit[to]
+			return groupMove{sources: sources, slot: best.slot, to: to, cost: costOnTarget.minus(&best.gain)}
 		}
 	}
 	return groupMove{sources: sources, slot: none}

@@ -51,7 +51,9 @@ func (s *spreader) enqueueAll(p *partition) {
 // enqueue queues a replica for the groups that it can go to, if it can move at all.
 func (s *spreader) enqueue(p *partition, slot int32) {
 	b := s.brokerOf[slot]
-	moveAddsCopy := p.wasOn(b) // Moving a replica that is new on b adds none: it must be copied or created anyway.
+	// A replica that was on b before the plan needs an extra copy to move. A replica that is new on b must be copied
+	// or created anyway, so it can go to another broker for free.
+	moveAddsCopy := p.wasOn(b)
 	mustStay := moveAddsCopy && !s.topic.mustBeEven
 	isExempt := !p.allows(b) // The replica stays although b is not eligible, for example while b is down.
 	if mustStay || isExempt {
@@ -95,7 +97,7 @@ func (s *spreader) head(g int, from int16) *candidate {
 }
 
 // findHead drops the outdated entries at the front of a queue. It then caches the cheapest entry
-// that is not blocked. The flow blocks a replica that was part of a chain of moves that broke a rule.
+// that is not in flow.blocked. A replica is blocked if its move broke a rule together with other moves.
 func (s *spreader) findHead(g int, from int16) {
 	q := s.queue(g, from)
 	for len(q.entries) > 0 && !s.canGive(g, from, q.entries[0].slot) {
@@ -105,9 +107,9 @@ func (s *spreader) findHead(g int, from int16) {
 	q.head.slot = none
 	if len(q.entries) > 0 {
 		q.head.slot = q.entries[0].slot
-	}
-	if s.flow.blocked[q.head.slot] {
-		q.head.slot = s.scanQueue(g, from, none)
+		if s.flow.blocked[q.head.slot] {
+			q.head.slot = s.scanQueue(g, from, none)
+		}
 	}
 	if q.head.slot != none {
 		q.head.cost = s.partitionAt(q.head.slot).moveCost(from)

@@ -56,7 +56,8 @@ func sortHeaviestFirst[T any](items []T, describe func(*T) (weight float64, id i
 		}
 		return cmp.Compare(a.tie, b.tie)
 	})
-	// Position i must now get the item at keys[i].from. Each cycle of such moves starts by setting one item aside.
+	// Position i must now get the item at keys[i].from. These moves form cycles. For from = [2 0 1], item 0 is set
+	// aside, item 2 fills gap 0, item 1 fills gap 2, and item 0 fills gap 1.
 	// A finished position gets its own index as from, so that its item does not move again.
 	for start := range keys {
 		setAside := items[start]

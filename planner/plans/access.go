@@ -81,9 +81,9 @@ type ACLChange struct {
 	Revokes bool
 }
 
-// Needs reports whether c must wait until the other change has succeeded. In the wrong order, a client would
-// briefly gain a right that neither the old nor the new configuration gives it, or lose a right that both
-// give it.
+// Needs reports whether c must wait until first has succeeded. In the wrong order, a client would briefly gain a
+// right that neither the old nor the new configuration gives it, or lose a right that both give it. A grant never
+// waits for a revocation.
 //
 // The steps of a plan are always in such an order. Call Needs before leaving a change out of a plan.
 func (c ACLChange) Needs(first ACLChange) bool {
@@ -137,7 +137,7 @@ func (o *stepBuilder) addGrants(changes []AccessChange) {
 // quickStepIDs. The other revocations wait for the first.
 func (o *stepBuilder) addRevocations(changes []AccessChange) {
 	stepsBefore := len(o.steps)
-	firstRevocationID := stepsBefore + 1
+	firstRevocationID := stepsBefore + 1 // IDs count from 1.
 	revoke := func(g config.Grantee, acls []state.ACL, earlier []Step) {
 		s := aclStep(Revoke, g, acls, earlier)
 		if isFirst := len(o.steps) == stepsBefore; isFirst {

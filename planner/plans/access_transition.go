@@ -114,10 +114,11 @@ type lostRight struct {
 	cause state.ACL
 }
 
-// lostRights returns those of the operations that a principal loses on a resource, once for each host and cause.
+// lostRights returns the rights that a principal loses on a resource. It tries each operation from each host that an
+// ACL names, both before and after the plan. A lost right appears once for each changed ACL that causes the loss.
 //
-// With isOpen, it assumes that a resource without ACLs is open to everyone, so adding the first ACL can remove rights.
-// It never assumes that revoking the last ACL opens a resource, because isOpen may be wrong.
+// isOpen means that a resource without ACLs is open to everyone. Adding the first ACL can then remove rights.
+// But isOpen may be wrong, so after the plan a right counts as kept only if an ACL allows it.
 func (t *AccessTransition) lostRights(
 	principal string, r state.Resource, isOpen bool, operations ...state.Operation,
 ) (lost []lostRight) {
@@ -150,8 +151,9 @@ func restrictsAttempt(changed state.ACL, try state.Attempt, aclsAfter state.Reso
 	return (addsDeny || revokesAllow) && changed.Matches(try)
 }
 
-// certainFor returns all DENY rules, and the ALLOW rules that name exactly this host or all hosts. It leaves out an
-// ALLOW for an address range that contains the host, because older brokers do not support ranges.
+// certainFor drops the ALLOW rules that a client on the host cannot rely on. It keeps all DENY rules, and the ALLOW
+// rules that name exactly this host or all hosts. An ALLOW for an address range is dropped even if the range contains
+// the host, because older brokers do not support ranges.
 func certainFor(host string, acls state.ResourceACLs) state.ResourceACLs {
 	return lists.Filter(acls, func(acl state.ACL) bool {
 		return acl.Deny || acl.Host == host || acl.Host == state.Wildcard

@@ -148,9 +148,9 @@ type Assignment struct {
 	// that one no longer has enough space.
 	LogDirs state.ReplicaDirs `json:"log_dirs,omitempty"`
 	Reasons []Reason          `json:"reasons"`
-	// Causes has the addresses of the broker blocks or the balance block that ask for the change. A block appears
-	// once for each copy that it causes. The topic's own block causes all other copies, and is not listed. If
-	// nothing is copied, Causes has at most one address.
+	// Causes has one address for each copy that a broker block or the balance block asks for. Copies that the topic's
+	// own block asks for are not listed. For example, [1 2] -> [2 3 4] has only "broker.1" if broker 1 drains and the
+	// topic asks for a third replica. If nothing is copied, Causes has at most one address.
 	Causes []Address `json:"causes,omitempty"`
 	// Interim is Before in another order, with an in-sync replica first. It is set if the leader must change at once,
 	// without waiting for a copy. For [1 2 3] -> [2 3 4], a demote step can submit [2 3 1] and elect broker 2.
@@ -162,8 +162,8 @@ type Assignment struct {
 	// partition refuses writes, and only some of the copies are needed to restore them. For [1 2 3] -> [1 4 5], it
 	// can be [1 4 3]. Broker 3 stays for now, so the replication factor is kept if the run ends between the stages.
 	FirstStage []state.BrokerID `json:"first_stage,omitempty"`
-	// Origin is set if apply cancels a running move of ballast instead of waiting for it. That move goes from Origin
-	// to Before, so the cancel returns the partition to Origin. The new move is then Origin -> After.
+	// Origin is set if apply cancels one of ballast's running moves instead of waiting for it. The running move is
+	// Origin -> Before. Cancelling it returns the partition to Origin, so the new move is Origin -> After.
 	Origin []state.BrokerID `json:"origin,omitempty"`
 	// Retargets is true if apply submits After while its own move to Before still runs. Copied data is then kept.
 	Retargets bool `json:"retargets,omitempty"`
@@ -242,10 +242,10 @@ func (a *Assignment) ChargedTo(topic string) []Address {
 	return a.chargedTo(TopicAddress(topic))
 }
 
-func (a *Assignment) chargedTo(topic Address) []Address {
+func (a *Assignment) chargedTo(topicAddress Address) []Address {
 	// The result is a.Causes, padded with the topic's address.
 	length := max(1, a.Copies(), len(a.Causes))
-	causes := slices.Repeat([]Address{topic}, length)
+	causes := slices.Repeat([]Address{topicAddress}, length)
 	copy(causes, a.Causes)
 	return causes
 }

@@ -111,7 +111,8 @@ func checkNotEdited(p *Plan) error {
 // writeUpToChecksum writes the document up to the value of its last field, which is the checksum.
 // It returns the checksum of what it wrote. It streams the text, since a document can have 100 MB.
 func writeUpToChecksum(w io.Writer, p *Plan) (checksum string, err error) {
-	const emptyEnd = `""}` // With an empty checksum, the document ends like this. These bytes are not written.
+	// The plan is encoded with an empty checksum. The last bytes are then cut off, to make room for the real one.
+	const emptyEnd = `""}`
 	doc := *p
 	doc.Checksum = ""
 	// One goroutine encodes the plan into the pipe, while this one hashes and writes the text.

@@ -30,8 +30,9 @@ func splitConfigs(changes []ConfigChange, reclaimFirst bool) (early, late []Step
 		case state.IsRetentionKey(c.Name):
 			afterMoves = retentionDeletes && !reclaimFirst
 		case c.Name == state.UncleanElection:
-			hasOfflinePartitions := c.LosesData() // This key loses data only if partitions are offline.
-			// Offline partitions cannot move until they have a leader, so the change must then come first.
+			// Turning this key on loses data only if partitions are offline, so LosesData shows whether any are. They
+			// cannot move until they have a leader, so the change must then come first.
+			hasOfflinePartitions := c.LosesData()
 			afterMoves = strings.EqualFold(after, "true") && !hasOfflinePartitions
 		}
 		if afterMoves {

@@ -46,7 +46,8 @@ func (c *Change) checkAction() error {
 // checkAssignments checks that the assignments are sorted by partition. It also checks that the assignments
 // of new partitions match the counts in c.Partitions.
 func (c *Change) checkAssignments() error {
-	count := cmp.Or(c.Partitions, &BeforeAfter{}) // If the number does not change, 0 -> 0 allows no new partitions.
+	// c.Partitions is nil if the number does not change. Counting that as 0 -> 0 makes any new partition an error.
+	count := cmp.Or(c.Partitions, &BeforeAfter{})
 	if c.Hosted {
 		failsToGrow := c.Action != Delete && c.Partitions != nil && count.After <= count.Before
 		if len(c.Assignments) > 0 || failsToGrow {
@@ -91,7 +92,7 @@ func isReordering(a, b []state.BrokerID) bool {
 }
 
 // isPartWay reports whether a replica list results from some, but not all, of the assignment's copies. Each of these
-// copies must replace one replica that the assignment removes.
+// copies must replace one replica that the assignment removes. For [1 2 3] -> [1 4 5], the list can be [1 4 3].
 func (a *Assignment) isPartWay(list []state.BrokerID) bool {
 	added, dropped := state.Without(list, a.Before), state.Without(a.Before, list)
 	hasNoRepeats := len(slices.Compact(slices.Sorted(slices.Values(list)))) == len(list)

@@ -186,26 +186,26 @@ func (c *Change) Edits() iter.Seq[Edit] {
 // edits yields the edits of a topic. It returns false as soon as yield does.
 func (c *Change) edits(yield func(Edit) bool) bool {
 	address := TopicAddress(c.Topic)
-	own := Edit{Key: Key{Address: address}, Causes: []Address{address}, Change: c}
+	base := Edit{Key: Key{Address: address}, Causes: []Address{address}, Change: c}
 	if c.Action == Delete {
-		return yield(own.with(FieldExists, "", Present, Absent))
+		return yield(base.with(FieldExists, "", Present, Absent))
 	}
-	if c.Action == Create && !yield(own.with(FieldExists, "", Absent, Present)) {
+	if c.Action == Create && !yield(base.with(FieldExists, "", Absent, Present)) {
 		return false
 	}
-	if c.Partitions != nil && !yield(own.withCount(FieldPartitions, *c.Partitions)) {
+	if c.Partitions != nil && !yield(base.withCount(FieldPartitions, *c.Partitions)) {
 		return false
 	}
-	if c.ReplicationFactor != nil && !yield(own.withCount(FieldReplicationFactor, *c.ReplicationFactor)) {
+	if c.ReplicationFactor != nil && !yield(base.withCount(FieldReplicationFactor, *c.ReplicationFactor)) {
 		return false
 	}
 	for i := range c.Config {
-		if !yield(own.withConfig(&c.Config[i])) {
+		if !yield(base.withConfig(&c.Config[i])) {
 			return false
 		}
 	}
 	for i := range c.Assignments {
-		if !c.Assignments[i].edits(own, yield) {
+		if !c.Assignments[i].edits(base, yield) {
 			return false
 		}
 	}
@@ -243,10 +243,9 @@ func (e Edit) withConfig(k *ConfigChange) Edit {
 func (a *Assignment) edits(e Edit, yield func(Edit) bool) bool {
 	partition := strconv.Itoa(int(a.Partition))
 	e.Assignment = a
-	// So far e.Causes has only the topic's address. For at most one copy and no other cause, chargedTo would
-	// allocate the same list again.
-	needsNewCauses := len(a.Causes) > 0 || a.Copies() > 1
-	if needsNewCauses {
+	// e.Causes starts as the topic's address, once. If chargedTo would return just that, skipping it saves an allocation.
+	hasOtherCauses := len(a.Causes) > 0
+	if hasOtherCauses || a.Copies() > 1 {
 		e.Causes = a.chargedTo(e.Address)
 	}
 	if len(a.After) < len(a.Before) && !slices.Contains(e.Causes, e.Address) {
@@ -264,7 +263,8 @@ func (a *Assignment) edits(e Edit, yield func(Edit) bool) bool {
 	if len(a.Before) == 0 {
 		return true // A new partition has no leader to change.
 	}
-	// Every assignment needs an edit. So one that only elects gets an edit of its leader, even if the leader stays.
+	// Every assignment must yield at least one edit. With onlyElects there is none yet, so the edit of the leader
+	// follows even if the leader stays.
 	keepsLeader := a.LeaderBefore == a.After[0]
 	if keepsLeader && !onlyElects {
 		return true

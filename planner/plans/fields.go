@@ -93,7 +93,7 @@ var Fields = map[Field]FieldInfo{
 
 var valueBlocks = lists.Map(state.ValueKinds, func(kind *state.ValueKind) string { return kind.Block })
 
-// TargetPrefixes returns how the addresses of -target begin, sorted. A prefix ends in a dot if a name follows,
+// TargetPrefixes returns the sorted prefixes that a -target can have. A prefix ends in a dot if a name follows,
 // as in "topic.". Otherwise it is the whole address, such as "balance".
 func TargetPrefixes() []string {
 	teamPrefix := string(TeamAddress("")) // A team is a target, but has no field.

@@ -17,8 +17,8 @@ type Risk struct {
 	Ignored bool `json:"ignored,omitempty"`
 }
 
-// AddFindings appends errors and warnings to Diagnostics, which is the list that views show. If a warning is turned
-// off, the plan keeps its code for policies. AddFindings also derives the Risks of changes.
+// AddFindings appends errors and warnings to Diagnostics, which is the list that views show. A warning that is turned
+// off stays out of that list, but its code is kept for policies. AddFindings also derives the Risks of changes.
 func (p *Plan) AddFindings(found []diag.Diagnostic, ignored config.IgnoredWarnings) {
 	changes := make(map[string]*Change, len(p.Changes))
 	for i := range p.Changes {

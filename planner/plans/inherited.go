@@ -67,8 +67,8 @@ func (c *ValueChange) InheritedAs(topicKey string) *ValueEdit {
 }
 
 // FindInheritingTopics sets Topics and Losses in each edit of the change. topicChanges has the
-// changes of topics that are applied before this change, sorted by name. Topics that they create or
-// delete are skipped, since those have no records to lose.
+// changes of topics that are applied before this change, sorted by name. A topic that topicChanges
+// creates or deletes is skipped, since it has no records to lose.
 func (c *ValueChange) FindInheritingTopics(s *state.Snapshot, topicChanges []Change) {
 	for i := range c.Values {
 		c.Values[i].Topics, c.Values[i].Losses = nil, nil

@@ -8,8 +8,8 @@ import (
 
 // This file answers two questions: can a plan run, and what does it leave out?
 //
-// An error stops a plan, unless the plan leaves out the part that has the error. Such an error names that part in its
-// field LeftOut. Nothing else records this, so the answer cannot differ between apply, the summary and drift.
+// An error stops a plan, unless the plan leaves out the part that has the error. The error's field LeftOut then names
+// that part. Apply, the summary and drift all rely on this one field, so they cannot disagree.
 //
 // The plan's field Unmet answers another question: is the request met once the plan has run? It has each part that is
 // left out, but also work that waits without an error, such as a drain that is postponed for a repair.

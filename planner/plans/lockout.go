@@ -29,7 +29,8 @@ func Lockouts(p *Plan, live *state.Snapshot, isByTeam func(config.Grantee) bool)
 	t := NewAccessTransition(p, live)
 	all := slices.Concat(t.ballastLockouts(isByTeam), t.brokerLockouts(), t.firstClusterACLLockouts())
 	haveSameCode := func(a, b diag.Diagnostic) bool { return a.Code == b.Code }
-	// A change can take many rights. Its errors hide its warnings, and a code that repeats in a row is reported once.
+	// One change can take many rights, so shorten its report. If it has errors, drop its warnings. Of consecutive
+	// diagnostics with the same code, keep the first.
 	for _, ofChange := range lists.GroupBy(all, func(d diag.Diagnostic) string { return d.Address }) {
 		if diag.HasErrors(ofChange) {
 			ofChange = lists.Filter(ofChange, diag.IsError)
@@ -61,7 +62,8 @@ func (t *AccessTransition) brokerLockouts() (found []diag.Diagnostic) {
 }
 
 // firstClusterACLLockouts protects a cluster whose brokers seem to work without any ACL. Its first ACLs must give both
-// the brokers and ballast their rights at once. A DENY rule prevents that, because apply creates it before the grants.
+// the brokers and ballast their rights at once. So the plan must add no DENY rule: apply creates DENY rules before
+// ALLOW rules, which could end the open access too early.
 func (t *AccessTransition) firstClusterACLLockouts() (found []diag.Diagnostic) {
 	if !t.mayRelyOnOpenAccess() {
 		return nil
@@ -71,8 +73,8 @@ func (t *AccessTransition) firstClusterACLLockouts() (found []diag.Diagnostic) {
 	canAlter := func(principal string) bool { return after.Allow(principal, state.OpAlter) }
 	servesBrokers := slices.ContainsFunc(after, func(acl state.ACL) bool { return acl.Operation == state.OpClusterAction })
 	servesBallast := slices.ContainsFunc(ballastPrincipals, canAlter)
-	grants, _ := ChangedACLs(t.plan.Access)
-	_, denials := SplitDenials(grants)
+	newACLs, _ := ChangedACLs(t.plan.Access)
+	_, denials := SplitDenials(newACLs)
 	if servesBrokers && servesBallast && len(denials) == 0 {
 		return nil
 	}
@@ -148,7 +150,8 @@ var usedOperations = map[state.ResourceKind][]state.Operation{
 // lostByBallast returns the rights that ballast uses and loses, also on topics and groups that do not exist yet.
 func (t *AccessTransition) lostByBallast() (lost []lostRight) {
 	resources := slices.Clone(t.Resources)
-	for _, acl := range slices.Concat(ChangedACLs(t.plan.Access)) {
+	grants, revocations := ChangedACLs(t.plan.Access)
+	for _, acl := range slices.Concat(grants, revocations) {
 		if acl.Kind != state.OnCluster {
 			resources = append(resources, acl.Resource)
 		}
@@ -195,10 +198,11 @@ func (t *AccessTransition) realLossFilter(principal string) func(lostRight) bool
 	mayRelyOnOpen := t.mayRelyOnOpenAccess()
 	return func(l lostRight) bool {
 		if isAdmin || l.cause.Principal == principal {
-			return true // An ACL applies to the principal, and a super user would need none.
+			return true // Somebody wrote an ACL for this principal, so it is probably no super user.
 		}
-		// The principal may have the right only because the cluster is open. A DENY rule ends that, and so does the
-		// resource's first ACL. If the cause does not even match the attempt, it must be such a first ACL.
+		// The principal may have the right only because the cluster is open. Two kinds of ACL then take the right away:
+		// a DENY rule, and the first ACL of the resource. Only a first ACL can do so without matching the principal's
+		// request. For example, the first ALLOW for User:app on a topic shuts out all other principals.
 		isFirstACL := !l.cause.Matches(l.Attempt)
 		return mayRelyOnOpen && (l.cause.Deny || isFirstACL)
 	}

@@ -11,8 +11,8 @@ import (
 )
 
 // RecordLoss describes the records that Kafka can delete because a config changes. It is empty if there are none. A
-// user's consent applies to the RecordLoss that the plan shows. Before apply changes the config, it uses the method
-// covers to check that the loss has not grown.
+// user's consent applies to the RecordLoss that the plan shows. Before apply changes the config, it checks that the
+// loss has not grown (see RecordLoss.covers).
 type RecordLoss []LostRecords
 
 // LostRecords describes the records that Kafka deletes in one way, such as by their age.

@@ -43,8 +43,8 @@ func TemporaryMinISRFor(c *Change, s *state.Snapshot, minISR int) *TemporaryMinI
 		}
 		p := &t.Partitions[a.Partition]
 		replicas := p.Target()
-		// If the partition already heads for a.After, apply has done the cancel and started the new move.
 		replacesRunningMove := a.Origin != nil
+		// The cancel is done once the partition heads for a.After.
 		mustStillCancel := replacesRunningMove && !state.SameSet(replicas, a.After)
 		if mustStillCancel {
 			// Apply cancels the running move first, so the new move starts from the old replicas.

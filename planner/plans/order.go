@@ -16,7 +16,7 @@ import (
 // follow from the plan's other fields alone, so Decode can compute them again to detect an edit.
 //
 // The steps of different topics do not wait for one another, with one exception. Deletions of
-// topics come after all moves, or before all moves if reclaim_first is set.
+// topics come after all reassignments, or before them if reclaim_first is set.
 func Order(p *Plan) []Step {
 	changes := p.Changes
 	inFlight := p.InFlight
@@ -317,19 +317,19 @@ func (o *stepBuilder) addReassign(c *Change, moving []*InFlight, configID int) i
 // argument is the partition's running reassignment, or nil.
 func reassignmentOf(topic string, a *Assignment, running *InFlight) (m Move, isNeeded bool) {
 	m = moveOf(topic, a)
-	// A demotion has reordered the list to Interim before this step starts. The move usually keeps the plan's Before
-	// anyway, since apply accepts Interim in its place (see IsStopover). There are two exceptions:
-	//   - The demotion has reordered a running move, whose target is now Interim.
-	//   - The list ends as it began, as in [1 2 3] -> [2 1 3] -> [1 2 3]. With the plan's Before, the move would
-	//     seem to change nothing.
-	reordersRunningMove := a.Interim != nil && running != nil
-	returnsToOldOrder := a.Interim != nil && slices.Equal(a.Before, a.After)
-	if reordersRunningMove || returnsToOldOrder {
+	// A demoted partition has three lists in turn: Before, Interim and After, such as [1 2 3], [2 3 1] and [2 3 4].
+	// Its move usually still reads Before -> After, since apply accepts Interim in place of Before (see IsStopover).
+	// In two cases, the move reads Interim -> After:
+	//   - The partition is already moving. The demotion makes Interim the target of the running move.
+	//   - After equals Before, as in [1 2 3], [2 1 3] and [1 2 3]. Before -> After would seem to change nothing.
+	isDemoted := a.Interim != nil
+	isMoving := running != nil
+	if isDemoted && (isMoving || slices.Equal(a.Before, a.After)) {
 		m.Before = a.Interim
 	}
-	// The step must wait for a wanted reassignment even if the list stays the same. addReassign sees to that only for
-	// partitions without a demotion.
-	isAwaited := reordersRunningMove && running.Wanted
+	// The step waits for a wanted reassignment by having a move for its partition, even a move that changes nothing.
+	// A demoted partition gets that move here. Any other partition gets it from the first loop of addReassign.
+	isAwaited := isDemoted && isMoving && running.Wanted
 	changesList := len(m.Before) > 0 && !slices.Equal(m.Before, m.After)
 	return m, isAwaited || changesList
 }

@@ -79,7 +79,7 @@ type Plan struct {
 	// from Diagnostics.
 	IgnoredWarnings []string `json:"ignored_warnings,omitempty"`
 	// IgnoredByTopic has the codes of the ignored warnings of each topic that inherits a changed broker default.
-	// Policies cannot take them from Change.Risks, because such a topic may have no Change.
+	// Policies usually read a topic's codes from Change.Risks, but a topic that only inherits has no Change.
 	IgnoredByTopic map[string][]string `json:"ignored_warnings_by_topic,omitempty"`
 	Assumptions    Assumptions         `json:"bound"`
 	// Checksum covers the whole document. It must remain the last field, because Encode appends it to
@@ -145,8 +145,8 @@ type Broker struct {
 	Drains bool `json:"drains,omitempty"`
 	// Dead is true if the replicas must leave because the broker has dead = true.
 	Dead bool `json:"dead,omitempty"`
-	// KeepsCordon is true if the broker should stay cordoned because it has drain = true, even outside of the scope.
-	// It is false if the broker is known not to support cordons. Apply restores a lifted cordon only if it is true.
+	// KeepsCordon is true if the broker has drain = true and may support cordons, even if it is outside of the scope.
+	// The broker should then stay cordoned: if a run lifts the cordon for a while, apply restores it.
 	KeepsCordon bool `json:"keeps_cordon,omitempty"`
 	// LiftsCordon is true if apply can lift the broker's cordon while demotions reorder its partitions.
 	LiftsCordon bool `json:"lifts_cordon,omitempty"`

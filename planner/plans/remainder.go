@@ -64,7 +64,8 @@ func (c *Change) isGoneFrom(live *state.Snapshot) bool {
 	return areIDsKnown && t.ID != c.TopicID
 }
 
-// asksForTopic reports whether the request needs the topic of an edit to exist. A drain or the balance does not.
+// asksForTopic reports whether the request needs the topic of an edit to exist. It is false if the topic is in the
+// plan only because of a drain or the balance.
 func (p *Plan) asksForTopic(e *Edit) bool {
 	isCausedByTopic := slices.Contains(e.Causes, e.Address)
 	isDeclaredInScope := e.Change.Source != nil && p.Scope.HasAll(e.Address)
@@ -120,7 +121,7 @@ func (e *Edit) compareWith(live *state.Snapshot) Unmet {
 	if e.Broker != nil || e.LogDirMove != nil {
 		return e.compareBroker(live)
 	}
-	now := e.read(live)
+	now := e.liveValue(live)
 	_, planned := e.Own()
 	switch {
 	case now.IsUnknown():
@@ -137,8 +138,8 @@ func (e *Edit) compareWith(live *state.Snapshot) Unmet {
 	return Unmet{State: Conflict, Reason: e.describeUndone(now.Value, planned)}
 }
 
-// read returns what a cluster shows for the key of the edit.
-func (e *Edit) read(live *state.Snapshot) Reading {
+// liveValue returns what a cluster shows for the key of the edit.
+func (e *Edit) liveValue(live *state.Snapshot) Reading {
 	if e.ACL != nil {
 		return ReadACL(live, *e.ACL)
 	}
@@ -169,7 +170,9 @@ func (e *Edit) compareAssignment(live *state.Snapshot) Unmet {
 	case e.Field == FieldLeaders && ofReplicas.isNone():
 		hasOtherLeader := live.Partition(tp).Leader != a.After[0]
 		return unmetIf(hasOtherLeader, Temporary, "%s is not led by its preferred leader", tp)
-	case e.Field == FieldReplicas, onlyElects: // With onlyElects, no other edit would report wrong replicas.
+	case e.Field == FieldReplicas:
+		return ofReplicas
+	case onlyElects: // The partition has no edit of its replicas, so the edit of its leader reports wrong replicas.
 		return ofReplicas
 	}
 	return Unmet{} // The partition also has an edit of its replicas, which reports the difference.

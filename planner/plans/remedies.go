@@ -27,7 +27,7 @@ func ReplaceBroker(id state.BrokerID) diag.Remedy {
 // ReplaceLostBrokers is like ReplaceBroker, but also covers the other brokers that are down and have replicas. One
 // run must repair them all. Otherwise the first run could spend the time and space that more urgent partitions need.
 func ReplaceLostBrokers(id state.BrokerID, s *state.Snapshot) diag.Remedy {
-	lost := state.Union(nil, id)
+	lost := []state.BrokerID{id}
 	live := lists.Set(s.LiveBrokers())
 	for _, p := range s.Partitions {
 		for _, replica := range p.Replicas {

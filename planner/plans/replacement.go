@@ -21,10 +21,12 @@ const (
 
 // RunningMove is one of ballast's moves in progress.
 type RunningMove struct {
-	// Partition.Adding has all new replicas of the move's target, including the Inherited ones. See WithCopies.
 	*state.Partition
-	// Inherited lists the new replicas that the move got from an earlier move, by a Retarget. Kafka counts them as old
-	// replicas, so a cancel would keep them and raise the replication factor.
+	// Inherited lists the copies that the move took over from an earlier move, by a Retarget. For example, a move that
+	// still copies to broker 4 is retargeted to brokers 4 and 5. Kafka then lists only 5 as being added, and counts 4 as
+	// an old replica. So a cancel would keep 4, and raise the replication factor.
+	//
+	// The caller must put the inherited copies back into Partition.Adding, by using WithCopies.
 	Inherited []state.BrokerID
 	// IsOnline reports whether the partition's replica on a broker is in sync, or can catch up.
 	IsOnline func(state.BrokerID) bool
@@ -39,7 +41,7 @@ type RunningMove struct {
 // list that both adds and drops replicas can be submitted during a move.
 func (m RunningMove) ReplacementBy(after []state.BrokerID) Replacement {
 	target := m.Target()
-	added := state.Without(m.Adding, m.Removing)
+	added := state.Without(m.Adding, m.Removing) // These are the new replicas that are in the target.
 	keptCopies := lists.Filter(added, func(id state.BrokerID) bool { return slices.Contains(after, id) })
 	// The new list keeps the result of the move if it has all that the move adds, and nothing that the move removes.
 	keepsResult := len(keptCopies) == len(added) && !state.Overlap(m.Removing, after)
@@ -56,7 +58,7 @@ func (m RunningMove) ReplacementBy(after []state.BrokerID) Replacement {
 	case keepsResult && m.allOnline(droppedFromTarget):
 		return FinishFirst // No copy is wasted. The new move replaces no offline replica, so it can wait.
 	case keepsResult && isRepairing:
-		return FinishFirst // A second copy would only slow the repair down. A Retarget can follow the repair.
+		return FinishFirst // Starting the new move's copies now would only slow the repair down.
 	case len(keptCopies) == 0 && canCancel:
 		return CancelFirst // The new list needs none of the move's copies.
 	case addsAndDrops:

@@ -15,11 +15,13 @@ type Scope struct {
 	// Addresses is sorted, and has a meaning only if Limited is true.
 	Addresses []Address `json:"addresses,omitempty"`
 
-	// ByKeys limits the plan further, to the single declared values in Keys. No address is then in the scope as a
-	// whole. A merge uses that to apply only what its commits changed.
+	// ByKeys says what the scope has of an address that has no entry in Keys:
+	//   - If it is false, the scope has the whole address. This is how -target works.
+	//   - If it is true, the scope has none of the address's values. A merge uses this to apply only what its commits
+	//     changed.
 	ByKeys bool `json:"by_keys,omitempty"`
-	// Keys is sorted. If ByKeys is false, it has the settings that -target names. With "topic.orders:retention.ms",
-	// the plan changes only that config of "orders". An address without keys is in the scope as a whole.
+	// Keys narrows addresses down to single declared values, and is sorted. For example, with the key
+	// "topic.orders:retention.ms", the plan changes only that config of "orders".
 	//
 	// A key of placement rules (FieldReplicas or FieldLeaders) applies to the whole topic, so its Item is "".
 	// In a key of the replication factor, Item is the number of one partition, or "" for all of them.
@@ -47,8 +49,8 @@ func (s Scope) HasKey(key Key) bool {
 	return found || s.HasAll(key.Address)
 }
 
-// HasAll reports whether all keys at an address are in the scope. If Keys lists any for the address, the scope has
-// only those.
+// HasAll reports whether all keys at an address are in the scope. It is false if Keys narrows the address down
+// to single values.
 func (s Scope) HasAll(a Address) bool { return !s.ByKeys && s.Has(a) && len(s.KeysOf(a)) == 0 }
 
 // WithSettings returns a scope with the Addresses of s as a whole, plus the given keys. For example, adding the key

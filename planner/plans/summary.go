@@ -158,7 +158,7 @@ func (p *Plan) Work() map[Address]*Work {
 			if isTopicsOwnBlock {
 				work.Change = e.Change
 			}
-			// Causes[i] is the cause of copy i. Any causes after the last copy add no bytes.
+			// Causes[i] is the cause of copy i. An edit can have more causes than copies, and the rest add no bytes.
 			if causesCopy := i < e.Copies; causesCopy {
 				work.Copies++
 				work.Bytes += e.CopySize.Bytes

@@ -9,8 +9,8 @@ import (
 )
 
 // A request is what a plan was asked for: its targets, the changes of a merge, or the whole configuration. The
-// request is met once the cluster shows all edits of the plan, and no Unmet entry fails. Apply, merges and drift
-// all judge by that rule.
+// request is met once the cluster shows all edits of the plan, and each Unmet entry is Temporary or Exempt. Apply,
+// merges and drift all judge by that rule.
 
 // Unmet is a requested change that the cluster lacks, and that no remaining step of the plan makes.
 type Unmet struct {
@@ -61,7 +61,7 @@ func (p *Plan) IsIncomplete() bool { return slices.ContainsFunc(p.Unmet, Unmet.F
 func (p *Plan) UnmetAddresses() []Address {
 	failing := lists.Filter(p.Unmet, Unmet.Fails)
 	addresses := lists.Map(failing, func(u Unmet) Address { return u.Address })
-	return Only(addresses...).Addresses // Only sorts the addresses, and removes duplicates.
+	return slices.Compact(slices.Sorted(slices.Values(addresses)))
 }
 
 // StillHasReplicas is the reason of an unfinished drain. It is a format for the result of PartitionWords.

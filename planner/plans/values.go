@@ -57,8 +57,8 @@ func intValue(value *string) int {
 	return topicconfig.IntValue(*value)
 }
 
-// These are the codes of errors about a change of a plain value. Most errors keep their change out of the
-// plan, but these do not. So a drift report still shows that the value differs.
+// These are the codes of errors about a change of a plain value. Unlike with most errors, the change stays in the
+// plan. So a drift report still shows that the value differs.
 const (
 	// ValueRefused means that Kafka would refuse the value.
 	ValueRefused = "value_refused"
@@ -252,8 +252,8 @@ func (o *stepBuilder) addValues(changes []ValueChange) {
 	}
 }
 
-// stepsBefore returns the ids of the steps that must succeed before the defaults change, and of those that only have
-// to end. See addValues.
+// stepsBefore returns the ids of the steps that come before the change of the defaults. A needed step must succeed.
+// An awaited step must end, but can fail. See addValues.
 func (c *ValueChange) stepsBefore(steps []Step) (needed, awaited []int) {
 	hasNewDefault := func(k StepConfig) bool { return c.InheritedAs(k.Name) != nil }
 	for i := range steps {

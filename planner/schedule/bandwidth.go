@@ -73,6 +73,7 @@ func (n *network) shareUnused() {
 			c.receiver.flows++
 		}
 	}
+	// Compute all increases before applying any, so that the order of the flows does not matter.
 	for i, c := range claims {
 		claims[i].increase = min(c.sender.unused/c.sender.flows, c.receiver.unused/c.receiver.flows)
 	}

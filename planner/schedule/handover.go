@@ -42,8 +42,9 @@ func Handovers(moves []*Move, successors func(move int) []int32, brokers int, l 
 	secondsWithout := max(t.minSeconds(l.Rate), l.ElectionSeconds(len(leaving)))
 	mostReceived := slices.Max(t.received)
 	sendLimit := senderShare * float64(mostReceived)
-	// This is decided once, so a bottleneck keeps handing over leaders even after it falls below sendLimit. The moves
-	// of any leaders that it kept would wait behind the elections of all other moves, and could be left for the end.
+	// A bottleneck keeps handing over leaders even after it falls below sendLimit. The reason is that leader changes
+	// are limited per interval. A move that still removes its leader would wait for the elections of the other moves,
+	// and could be left for the end.
 	isBottleneck := lists.Map(t.sent, func(bytes int64) bool { return float64(bytes) > sendLimit })
 	slices.SortStableFunc(leaving, func(a, b int) int { return cmp.Compare(moves[b].Bytes, moves[a].Bytes) })
 	for _, i := range leaving {

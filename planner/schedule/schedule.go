@@ -47,6 +47,9 @@ func (m *Move) Space() int64 { return m.size() + m.Skipped }
 // remaining returns the bytes that each new replica must still copy.
 func (m *Move) remaining() int64 { return max(m.Bytes-m.Arrived, 0) }
 
+// isEmergencyAbove reports whether the move is an emergency, and more urgent than u.
+func (m *Move) isEmergencyAbove(u Urgency) bool { return m.Urgency().IsEmergency() && m.Urgency() > u }
+
 // Limits says how many moves can be in flight at the same time. A copy is small if it can end
 // within one round of apply, and otherwise large. PerBroker and Bytes never delay a small copy.
 type Limits struct {
@@ -134,12 +137,6 @@ func (t *transfers) add(peer int32, m *Move, isSmall bool) {
 
 func (t *transfers) reserveFor(m *Move) { t.reservedFor = max(t.reservedFor, m.Urgency()) }
 
-// isOutrankedByEmergency reports whether the move is an emergency, and more urgent than all large copies in flight.
-// Such a move can exceed the broker's limits.
-func (t *transfers) isOutrankedByEmergency(m *Move) bool {
-	return m.Urgency().IsEmergency() && t.urgency < m.Urgency()
-}
-
 func (t *transfers) clear() {
 	// Skipping the brokers with nothing to forget saves time in a simulation.
 	if len(t.peers) > 0 || t.reservedFor != Routine {
@@ -149,7 +146,7 @@ func (t *transfers) clear() {
 
 // shareWith returns the bytes per second that each copy would get if the move were added. Kafka divides a
 // broker's throttle equally among copies, regardless of how much is written to each partition. A copy
-// whose producers write more than that never catches up.
+// whose producers write more than its share never catches up.
 func (t *transfers) shareWith(m *Move, rate float64) float64 {
 	throttle := rate + float64(t.writeRate+m.WriteRate) // Apply raises the throttle by the producers' rate.
 	copies := len(t.peers) + 1
@@ -290,12 +287,15 @@ func (w *Window) withFreeSlots(waiting []*Move) []int {
 	w.candidates = w.candidates[:0]
 	for i, m := range waiting {
 		// PerBroker does not hold back an emergency, a move without copies, or a copy that may be small.
-		if isEmergency || len(m.To) == 0 || w.hasFreeSlots(m) || m.Bytes <= w.bytesPerRound(m.To[0]) {
+		if isEmergency || len(m.To) == 0 || w.hasFreeSlots(m) || w.mayBeSmall(m) {
 			w.candidates = append(w.candidates, i)
 		}
 	}
 	return w.candidates
 }
+
+// mayBeSmall is a quick test that rules out most large moves. isSmall is the exact test. The move must have a receiver.
+func (w *Window) mayBeSmall(m *Move) bool { return m.Bytes <= w.bytesPerRound(m.To[0]) }
 
 // hasFreeSlots reports whether PerBroker allows another large copy on the sender and on all receivers of a move.
 func (w *Window) hasFreeSlots(m *Move) bool {
@@ -378,8 +378,9 @@ func (w *Window) fitsBrokerLimits(m *Move) bool {
 			return true
 		}
 		share := t.shareWith(m, w.rate(b))
-		if t.isOutrankedByEmergency(m) {
-			// An emergency must be able to catch up with its own producers, but can starve the less urgent copies.
+		if m.isEmergencyAbove(t.urgency) {
+			// The emergency can exceed the limits, and can starve the less urgent copies. It only has to catch up
+			// with its own producers.
 			return share > float64(m.WriteRate)
 		}
 		starvesCopy := share <= float64(max(t.maxWriteRate, m.WriteRate))
@@ -431,8 +432,9 @@ func (w *Window) EndsWithin(m *Move, seconds float64) bool {
 // through in bursts, and a run starts slowly.
 const MeasuredAfter = 30 * time.Second
 
-// UncertainBytes returns the size of a copy that might miss the deadline, if its receiver's rate is not measured yet.
-// It returns 0 for any other move, and for repairs and emergencies, which keep their order.
+// UncertainBytes returns the size of an uncertain copy, and 0 for any other move. A copy is uncertain if its receiver's
+// rate is not measured yet, and a slow link would make it miss the deadline. Repairs and emergencies are never
+// uncertain, so they keep their order.
 //
 // Start uncertain copies after the others, the smallest first. If the links turn out to be slow, little is then still
 // running at the deadline.

@@ -227,11 +227,12 @@ func (s *simulator) startMoves() int {
 	s.Requests++
 	started := lists.Map(chosen, func(at int) int { return s.indexes[at] })
 	// Remove the started moves from the candidates. Blank them first, since deleting one would shift the others.
+	const blank = -1
 	for _, at := range chosen {
 		s.stages[s.indexes[at]] = isStarted
-		s.indexes[at], s.candidates[at] = None, nil
+		s.indexes[at], s.candidates[at] = blank, nil
 	}
-	s.indexes = slices.DeleteFunc(s.indexes, func(i int) bool { return i == None })
+	s.indexes = slices.DeleteFunc(s.indexes, func(i int) bool { return i == blank })
 	s.candidates = slices.DeleteFunc(s.candidates, func(m *Move) bool { return m == nil })
 	s.hasUntriedMoves = false
 	for _, i := range started {
@@ -296,7 +297,7 @@ func (s *simulator) dequeueStarted(queue *[]int) {
 	hasMiddle := len(*queue) > len(front)+len(back)
 	startedInFront := s.shiftWaitingRight(front)
 	startedInBack := s.shiftWaitingLeft(back)
-	// With _ for a started move, [a _ b ... y _] has become [_ a b ... y _]. Cut off the free slots at both ends.
+	// With _ for a started move, [a _ b ... _ y] has become [_ a b ... y _]. Cut off the free slots at both ends.
 	*queue = (*queue)[startedInFront : len(*queue)-startedInBack]
 
 	isEndUsedUp := startedInFront == len(front) || startedInBack == len(back)

@@ -108,6 +108,7 @@ func alternateRacks(brokers []state.Broker) []state.Broker {
 }
 
 // follower returns the index of a partition's i-th follower among n brokers. It never returns the index of the leader.
+// With 4 brokers, leader 0 and shift 1, the followers are 2, 3 and 1.
 func follower(leader, shift, i, n int) int {
 	distance := 1 + (shift+i)%(n-1) // from 1 to n-1
 	return (leader + distance) % n

@@ -2,6 +2,7 @@ package kafkaplacer
 
 import (
 	"cmp"
+	"math"
 	"slices"
 	"unicode/utf16"
 )
@@ -34,12 +35,16 @@ func (r *javaRandom) intN(n int) int {
 	if isPowerOfTwo := bound&(bound-1) == 0; isPowerOfTwo {
 		return int(int64(bound) * int64(bits) >> 31)
 	}
-	// The sum below overflows, and becomes negative, if bits is above the last multiple of n that fits in 31 bits.
-	// Such a number would favor the low results, so Java draws again.
-	for bits-bits%bound+(bound-1) < 0 {
+	// All results must be equally likely. The 31-bit numbers form blocks of n: for n = 10, these are 0-9, 10-19,
+	// and so on. The last block is incomplete and would favor the low results, so Java draws again if bits is in it.
+	for {
+		blockStart := bits - bits%bound
+		blockEnd := int64(blockStart) + int64(bound) - 1
+		if blockEnd <= math.MaxInt32 {
+			return int(bits % bound)
+		}
 		bits = r.next31()
 	}
-	return int(bits % bound)
 }
 
 // javaShuffle is java.util.Collections.shuffle.

@@ -55,7 +55,7 @@ type placer struct {
 	inTurn []*rack
 	// liveCount is the number of live brokers.
 	liveCount int
-	// placed counts the partitions since the last shuffle. When it changes, a ring knows that a new partition begins.
+	// placed counts the partitions since the last shuffle. It also serves as the number of the current partition.
 	placed int
 	// first is the index in inTurn of the rack that the next partition starts with.
 	first int
@@ -152,7 +152,7 @@ func (r *rack) next(partition int) (id state.BrokerID, ok bool) {
 // position further for each new partition.
 type ring struct {
 	ids []state.BrokerID
-	// partition is the partition that is being placed.
+	// partition is the argument of the last call to next. A different number means that a new partition begins.
 	partition int
 	// taken counts the brokers that this partition has already taken.
 	taken int
