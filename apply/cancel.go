@@ -248,9 +248,9 @@ func endCancel(s *session.Session, temp *settings.Settings, res *CancelResult) e
 	if err := temp.ReleaseAll(wanted); err != nil {
 		return err
 	}
-	// The journal now has only the moves that still run. Any more of them than the repairs must be other moves.
-	onlyRepairsRemain := len(res.Refused) == 0 && len(s.Recorded.Moves) <= len(res.Repairs)
-	if !onlyRepairsRemain || s.Recorded.Complete() {
+	stillRunning := len(s.Recorded.Moves) // RecordLost has taken the ended moves out of s.Recorded.
+	runsMoreThanRepairs := len(res.Refused) > 0 || stillRunning > len(res.Repairs)
+	if runsMoreThanRepairs || s.Recorded.Complete() {
 		return nil
 	}
 	return s.Record(journal.Record{Kind: journal.KindEnd, Holder: &s.Holder, Cancelled: true})

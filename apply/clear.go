@@ -56,7 +56,8 @@ func ClearThrottles(
 		}
 	}
 	removed, err := removeThrottles(s, newParts(s, Options{Plan: &plans.Plan{}}).settings, chosen)
-	if err == nil && !s.Recorded.Unfinished() { // An end record would keep an unfinished apply from being resumed.
+	mustStayResumable := s.Recorded.Unfinished() // An apply cannot be resumed after an end record.
+	if err == nil && !mustStayResumable {
 		err = s.Record(journal.Record{Kind: journal.KindEnd})
 	}
 	return lists.Filter(chosen, func(t temporary.Throttle) bool { return slices.Contains(removed, t.Key()) }), err

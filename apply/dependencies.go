@@ -135,8 +135,8 @@ func stateOf(tasks ...*step.Task) (s stepState) {
 		}
 		s.active = true
 		_, isCopy := t.Kind.(step.Copier)
-		// A late task was carried out, and only waits for brokers that are behind. That is not certain for a copy:
-		// the brokers may lack it because somebody has cancelled it.
+		// A late task was carried out, and only waits for brokers that are behind. A copy is the exception, because a
+		// copy that somebody has cancelled also looks late.
 		isCarriedOut := t.Late && !isCopy
 		allCarriedOut = allCarriedOut && isCarriedOut
 	}

@@ -25,6 +25,7 @@
 //	run.go        the start of a run; parts.go builds its parts from the sub-packages
 //	preflight.go  the checks that can refuse a plan before the first write
 //	loop.go       the loop; dependencies.go finds the tasks that wait for others
+//	lag.go        the wait for brokers whose metadata is behind
 //	result.go     the end of a run, and its result
 //	report.go     the events about tasks; drained.go has those about drained brokers
 //

@@ -69,7 +69,7 @@ func newFullDisk(dir *disks.LogDir, forecast *state.Disk) fullDisk {
 	if forecast != nil {
 		d.Usable.Bytes = forecast.Capacity - forecast.Used
 	}
-	d.fullIn, d.fills = forecast.FullIn()
+	d.fullIn, d.fills = forecast.FullIn() // A nil forecast never fills.
 	return d
 }
 

@@ -111,7 +111,7 @@ func whyNotVerified(sighted *sightings, otherCause string) string {
 // update sums up a round's checks, and makes the late tasks wait at the gate.
 func (w *lagWatch) update(tasks []*step.Task) {
 	now := w.session.View.At
-	// Stop watching the tasks that have no write to wait for, and no mismatch to explain.
+	// Keep watching only the submitted tasks, and the pending tasks that the view contradicts.
 	maps.DeleteFunc(w.watched, func(t *step.Task, _ *sightings) bool {
 		isPendingAsPlanned := t.Status == step.Pending && t.MismatchSince.IsZero()
 		return t.Finished() || isPendingAsPlanned
@@ -140,8 +140,10 @@ func (w *lagWatch) update(tasks []*step.Task) {
 	}
 }
 
-// hasBrokersBehind reports whether brokers are behind with a task. Either the view lacks the task's write, or the
-// view shows the task in progress while other brokers still do not.
+// hasBrokersBehind reports whether brokers are behind with a task. There are two cases:
+//   - The task is late: the view lacks its write.
+//   - The view shows the task in progress, but another broker still did not after session.LateAfter. This case
+//     ends when the wait is overdue, so that one broker cannot hold up the run forever.
 func (w *lagWatch) hasBrokersBehind(t *step.Task) bool {
 	sighted := w.watched[t]
 	if sighted == nil {
@@ -150,16 +152,19 @@ func (w *lagWatch) hasBrokersBehind(t *step.Task) bool {
 	if t.Late {
 		return true
 	}
-	someStayBehind := len(sighted.behind) > 0 && sighted.lastAsked.Sub(sighted.since) >= session.LateAfter
-	return t.Seen == step.StageInProgress && someStayBehind && !w.isOverdue(sighted.since)
+	if t.Seen != step.StageInProgress || len(sighted.behind) == 0 {
+		return false
+	}
+	seenBehindFor := sighted.lastAsked.Sub(sighted.since)
+	return seenBehindFor >= session.LateAfter && !w.isOverdue(sighted.since)
 }
 
 // gate closes for a task that could undo the last move of its partition. It also closes for a task that would give more
 // work to a broker that is behind, unless the task is urgent.
 func (w *lagWatch) gate(t *step.Task) *event.Blocker {
 	kindName := t.Kind.Info().Kind
-	namesReplicas := kindName == plans.Reassign || kindName == plans.Demote
-	if namesReplicas && w.session.MayUndoMove(t.Partition(), t.Move.After) {
+	sendsReplicaList := kindName == plans.Reassign || kindName == plans.Demote
+	if sendsReplicaList && w.session.MayUndoMove(t.Partition(), t.Move.After) {
 		return event.MetadataBlocker(nil, "the result of an earlier move of "+t.Partition().String())
 	}
 	kind, isPlacer := t.Kind.(step.Placer)

@@ -162,8 +162,8 @@ func (l *loop) observeAll() error {
 
 // finish updates the status of every task from the latest view, and reports the tasks that have ended.
 func (l *loop) finish() error {
-	isSweep := l.isSweepDue()
-	if isSweep {
+	checksAllTasks := l.isSweepDue()
+	if checksAllTasks {
 		l.lastSweep = l.session.View.At
 	}
 	for _, q := range l.queues {
@@ -171,7 +171,7 @@ func (l *loop) finish() error {
 			cannotStartSoon := t.Status == step.Pending && (t.Blocked() || t.Turn == step.FarBack)
 			switch {
 			case t.Finished(): // It is reported below.
-			case cannotStartSoon && !isSweep:
+			case cannotStartSoon && !checksAllTasks:
 				t.Seen = step.StageUnknown // This keeps the task from starting until a later round has checked it.
 			default:
 				l.updateStatus(t, l.check(t))
@@ -237,7 +237,9 @@ func (l *loop) updateStatus(t *step.Task, seen step.Observation) {
 		}
 	case step.StageInProgress:
 		t.SetStatus(step.Submitted)
-		t.Reply = max(t.Reply, step.Confirmed) // Only Unconfirmed changes. CarriedOut stays.
+		if t.Reply == step.Unconfirmed {
+			t.Reply = step.Confirmed
+		}
 		t.MismatchSince = time.Time{}
 		t.WaitFor(cmp.Or(moves.SlowedByPause(l.session, l.job, t), seen.Blocker), now)
 		l.lag.watch(t, nil)

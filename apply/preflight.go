@@ -106,7 +106,8 @@ func CheckPlan(p *plans.Plan) error {
 		return &Refusal{Code: "errored_plan", Summary: "This plan has errors and cannot be applied", Next: next}
 	}
 	var losses []string
-	// blocksByLine maps a line that gives consent to the blocks of the configuration that need it.
+	// To consent to a loss, the user adds a line to a block of the configuration. blocksByLine lists the blocks that
+	// need each line.
 	blocksByLine := map[string][]string{}
 	for _, c := range plans.ChangesWithoutConsent(p) {
 		for _, edit := range c.Config {
@@ -149,15 +150,15 @@ func (p preflight) approved() error {
 // A hold is a min ISR that ballast has lowered temporarily. It does not count as a change, so the plan is compared
 // with the value from before the hold. The exception is a plan that itself assumes the lowered value.
 func (p preflight) notStale() error {
-	var toUndo []temporary.Setting
+	var toDisregard []temporary.Setting
 	for _, setting := range p.session.Recorded.SortedSettings() {
 		assumed := p.job.Plan.Assumptions.Overrides[setting.Of][setting.Name]
 		if assumesTemporaryValue := setting.IsOurs(&assumed); assumesTemporaryValue {
 			continue
 		}
-		toUndo = append(toUndo, setting)
+		toDisregard = append(toDisregard, setting)
 	}
-	beforeHolds := temporary.WithoutHolds(p.session.View.Snapshot, toUndo)
+	beforeHolds := temporary.WithoutHolds(p.session.View.Snapshot, toDisregard)
 	items := plans.Stale(p.job.Plan, beforeHolds)
 	return session.RefuseIfStale(append(items, p.unplannedHolds()...))
 }

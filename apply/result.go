@@ -25,64 +25,66 @@ import (
 // the journal how the run ended. The argument stop is the reason why the loop ended early, or nil.
 func finishRun(l *loop, o Options, stop error) Result {
 	l.session.Stopping = true
-	// Copies that continue after the run must be slowed during a pause. So -ignore-pause stops applying here.
+	// With -ignore-pause, session.Pause is nil even during a pause. Take the pause from the journal now, because
+	// it must slow the copies that continue after the run.
 	l.session.Pause = cmp.Or(l.session.Pause, l.session.Recorded.PauseAt(l.session.Clock.Now()))
 	writable := !l.session.JournalLost && l.session.Ctx.Err() == nil
 	if writable {
 		endCleanUp := l.session.AllowCleanUp()
 		defer endCleanUp()
-		if stop != nil {
-			l.checkOnceMore()
-		}
-		stop = l.cleanUp(stop)
-		prepareErr := l.settings.PrepareToStop(l.wantedSettings())
-		releaseErr := l.settings.ReleaseAll(l.wantedSettings())
-		stop = cmp.Or(stop, prepareErr, releaseErr)
+		stop = l.undoTemporaryChanges(stop)
 	}
 	if lost := l.settings.LostThrottles(); len(lost) > 0 && stop != nil {
 		stop = fmt.Errorf("copies in progress are not throttled as planned, because %s is not ballast's value. %w",
 			phrase.List("%s", lost), stop)
 	}
-	res := Result{Plan: l.job.Plan, Wrote: l.session.Wrote, Moves: countMoves(l.tasks), WriteDelay: writeDelayOf(l.queues)}
-	res.Batches, res.Waits = l.batches, l.waiting.longest
-	res.Remainder = res.Plan.Unmet
-	res.count(l.session.View, l.tasks)
+
 	stoppedEarly := stop != nil
-	res.listUnfinished(l, stoppedEarly)
-	res.notePause(l.session)
-	res.Throttles, res.HeldMinISR = l.settings.Remaining()
-	if stop == nil && l.onlyUnrelatedRemain() {
-		unrelated := phrase.Count(len(lists.Filter(l.tasks, isUnfinished)), "move")
-		l.session.Advise(unrelated+" of an earlier run still in progress, with temporary settings",
-			diag.Remedy{Purpose: "To watch", Command: phrase.StatusCommand})
-		res.omitUnrelatedMoves()
-	}
+	res := collectResult(l, stoppedEarly)
 	if allStepsDone := res.reason(stop) == ""; allStepsDone {
 		stop = res.endPlan(l, o)
 		res.FullDisks = fullDisks(l)
 	}
 	res.Elapsed = (l.session.Elapsed() + l.session.Recorded.Spent).Seconds()
 	res.Earlier = l.session.Recorded.Spent.Seconds()
-	res.Reason = res.reason(stop)
+
+	res.Reason = res.reason(stop) // Ask again, because endPlan can fail.
 	if res.Reason == "" {
 		res.conclude(l.session)
-		return res
+	} else {
+		res.concludeUnfinished(l.session, stop, writable)
 	}
-	res.Exit = ExitStopped
-	unfinished := len(res.Failed) + len(res.Left) + res.movesInProgress()
-	temporarySettings := len(res.Throttles) + len(res.HeldMinISR)
-	res.OnlyPostponed = stop == nil && unfinished == 0 && temporarySettings == 0
-	res.CanResume = true
-	res.CanCancel = res.movesInProgress() > 0
-	stillWritable := writable && !l.session.JournalLost // The journal can get lost during the cleanup.
-	if stillWritable && l.session.Recorded.Begin != nil {
-		record := journal.Record{Kind: journal.KindStop, Holder: &l.session.Holder, Note: res.Reason}
-		if err := l.session.Record(record); err != nil {
-			res.Reason += "; " + err.Error()
-		}
+	return res
+}
+
+// undoTemporaryChanges undoes the run's temporary changes, except for the settings that moves in progress still need.
+// It returns the reason why the run has stopped: the argument stop, or an error of the cleanup.
+func (l *loop) undoTemporaryChanges(stop error) error {
+	if stop != nil {
+		l.checkOnceMore()
 	}
-	res.JournalLost = l.session.JournalLost
-	l.session.Emit(event.Event{Kind: event.Stopped, Blockers: res.Blockers, Message: res.Reason})
+	stop = l.cleanUp(stop)
+	prepareErr := l.settings.PrepareToStop(l.wantedSettings())
+	releaseErr := l.settings.ReleaseAll(l.wantedSettings())
+	return cmp.Or(stop, prepareErr, releaseErr)
+}
+
+// collectResult returns what the loop has done and what it has left, without a verdict. If only moves outside of
+// -target remain, it reports them to the user, and leaves them out of the result.
+func collectResult(l *loop, stoppedEarly bool) Result {
+	res := Result{Plan: l.job.Plan, Wrote: l.session.Wrote, Moves: countMoves(l.tasks), WriteDelay: writeDelayOf(l.queues)}
+	res.Batches, res.Waits = l.batches, l.waiting.longest
+	res.Remainder = res.Plan.Unmet
+	res.count(l.session.View, l.tasks)
+	res.listUnfinished(l, stoppedEarly)
+	res.notePause(l.session)
+	res.Throttles, res.HeldMinISR = l.settings.Remaining()
+	if !stoppedEarly && l.onlyUnrelatedRemain() {
+		unrelated := phrase.Count(len(lists.Filter(l.tasks, isUnfinished)), "move")
+		l.session.Advise(unrelated+" of an earlier run still in progress, with temporary settings",
+			diag.Remedy{Purpose: "To watch", Command: phrase.StatusCommand})
+		res.omitUnrelatedMoves()
+	}
 	return res
 }
 
@@ -133,6 +135,26 @@ func (res *Result) conclude(s *session.Session) {
 	}
 	res.Exit = ExitStopped
 	s.Emit(event.Event{Kind: event.Stopped, Message: res.Reason})
+}
+
+// concludeUnfinished sets the verdict of a run that leaves work for -resume, and records the stop in the journal.
+// The argument wasWritable says whether the run could still write when its loop ended.
+func (res *Result) concludeUnfinished(s *session.Session, stop error, wasWritable bool) {
+	res.Exit = ExitStopped
+	unfinished := len(res.Failed) + len(res.Left) + res.movesInProgress()
+	temporarySettings := len(res.Throttles) + len(res.HeldMinISR)
+	res.OnlyPostponed = stop == nil && unfinished == 0 && temporarySettings == 0
+	res.CanResume = true
+	res.CanCancel = res.movesInProgress() > 0
+	stillWritable := wasWritable && !s.JournalLost // The journal can get lost during the cleanup.
+	if stillWritable && s.Recorded.Begin != nil {
+		record := journal.Record{Kind: journal.KindStop, Holder: &s.Holder, Note: res.Reason}
+		if err := s.Record(record); err != nil {
+			res.Reason += "; " + err.Error()
+		}
+	}
+	res.JournalLost = s.JournalLost
+	s.Emit(event.Event{Kind: event.Stopped, Blockers: res.Blockers, Message: res.Reason})
 }
 
 // endPlan verifies the result, and records that the plan has ended. Whatever remains needs a new plan.
@@ -357,7 +379,8 @@ func countOutsideTopics(sum *plans.Summary, s *plans.Step) {
 func completedAssignments(v *session.View, c *plans.Change) (out []plans.Assignment) {
 	for _, a := range c.Assignments {
 		p := v.Partition(state.TopicPartition{Topic: c.Topic, Partition: a.Partition})
-		// A reorder, such as [1 2] -> [2 1], copies nothing. It counts as done once a running move has it as its target.
+		// A reorder, such as [1 2] -> [2 1], copies nothing. So the reorder is done even if the partition is still
+		// moving, as long as the target of that move is [2 1].
 		isReordered := state.SameSet(a.Before, a.After) && p.IsMovingTo(a.After)
 		if !p.IsOn(a.After) && !isReordered {
 			continue

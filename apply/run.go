@@ -91,8 +91,8 @@ func initialSnapshot(s *session.Session, o Options) (*state.Snapshot, error) {
 	return s.Cluster.Snapshot(s.ReadCtx)
 }
 
-// resume sets o.Plan to the unfinished plan in the journal. A run without -throttle also takes over the last
-// -throttle that a run of the plan was given, if that was lower than the configured throttle.
+// resume sets o.Plan to the unfinished plan in the journal. If this run has no -throttle, resume also reuses the
+// plan's last -throttle, but only if that is lower than the configured throttle.
 func resume(s *session.Session, o *Options) (err error) {
 	begin := s.Recorded.Begin
 	seeWhatIsLeft := diag.Remedy{Purpose: "To see what is left", Command: phrase.PlanCommand}

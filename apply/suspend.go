@@ -37,8 +37,8 @@ func suspendedPlans(s *session.Session, plan *plans.Plan) []journal.Suspended {
 		}
 		for _, c := range earlierPlan.Changes {
 			if len(c.Config) == 0 && changedTopics[c.Topic] {
-				// The new plan can change this topic's configs. The suspended plan changes none of them,
-				// so it must not become stale because of that.
+				// A plan becomes stale if a topic's overrides differ from its assumptions, and the new plan may
+				// change them. The earlier plan changes no config of this topic, so it can drop the assumption.
 				delete(earlierPlan.Assumptions.Overrides, c.Topic)
 			}
 		}

@@ -45,14 +45,16 @@ func (res *Result) verify(s *session.Session, awaitAgreement func(context.Contex
 	return res.compareUntilSettled(s)
 }
 
-// compareUntilSettled repeats compare while it finds a surprise, which is a difference that the plan does not expect.
-// A difference in the state plans.Temporary is never a surprise. A broker can answer with old metadata, so a surprise
-// counts only once it has settled: all brokers keep showing it.
+// compareUntilSettled compares the cluster with the plan, and retries if it finds a surprise. A surprise is a
+// difference that is neither listed in Plan.Unmet nor temporary, such as a created topic that is missing.
+//
+// The cause may be a broker with old metadata. So the retries continue until the surprises are gone, the brokers keep
+// agreeing on them, or state.LagTimeout has passed.
 func (res *Result) compareUntilSettled(s *session.Session) *state.Snapshot {
 	const longestWait = 2 * time.Second
 	expected := lists.Set(lists.Map(res.Plan.Unmet, plans.Unmet.String))
 	isSurprise := func(u plans.Unmet) bool { return u.State != plans.Temporary && !expected[u.String()] }
-	tries := settling{began: s.Clock.Now()}
+	brokers := settling{began: s.Clock.Now()}
 	wait := session.ShortestWait
 	for try := 1; ; try++ {
 		isRetry := try > 1
@@ -60,7 +62,7 @@ func (res *Result) compareUntilSettled(s *session.Session) *state.Snapshot {
 		if !slices.ContainsFunc(res.Remainder, isSurprise) {
 			return live
 		}
-		isFinal := tries.askBrokers(s, res, isSurprise)
+		isFinal := brokers.ask(s, res, isSurprise)
 		if isFinal || s.Sleep(wait) != nil {
 			return live
 		}
@@ -95,9 +97,9 @@ type settling struct {
 	lag        session.LagReporter
 }
 
-// askBrokers checks the surprises of a result, and marks conflicts among them as unverified if the brokers disagree.
-// It reports whether the result is final, because it has settled or because the time is up.
-func (st *settling) askBrokers(s *session.Session, res *Result, isSurprise func(plans.Unmet) bool) (isFinal bool) {
+// ask asks all live brokers about the surprises in res. If the brokers disagree, it calls markUnverified. It reports
+// whether res is final, because the brokers have kept agreeing or because the time is up.
+func (st *settling) ask(s *session.Session, res *Result, isSurprise func(plans.Unmet) bool) (isFinal bool) {
 	waited := s.Clock.Now().Sub(st.began)
 	if brokersDisagree(s, res.Plan, lists.Filter(res.Remainder, isSurprise)) {
 		st.agreements = 0
@@ -136,7 +138,8 @@ func finalMetadata(s *session.Session, plan *plans.Plan, isRetry bool) (*state.S
 	return &live, nil
 }
 
-// withResults adds the changed configs, log dirs, ACLs and plain values. Unreadable parts stay unknown.
+// withResults returns live with the parts of the plan that metadata lacks: configs, log dirs, ACLs and values such as
+// quotas. It reads them from the cluster. Unreadable parts stay unknown.
 func withResults(s *session.Session, plan *plans.Plan, live *state.Snapshot) *state.Snapshot {
 	addConfigs(s, plan, live)
 	addLogDirs(s, plan, live)

@@ -52,7 +52,7 @@ const MetadataGate = "metadata"
 // MetadataBlocker returns the blocker for writes that some brokers do not show. The list of brokers is empty if
 // they are not known. The argument what names the writes.
 //
-// A write that was undone before any broker showed it looks the same as one that is late. So the words blame neither.
+// A write that was undone before any broker showed it looks the same as a late write. So the advice names both causes.
 func MetadataBlocker(behind []state.BrokerID, what string) *Blocker {
 	const advice = "Either the brokers are behind, or the change was undone. ballast cannot tell which yet."
 	switch len(behind) {

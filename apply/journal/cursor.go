@@ -26,8 +26,8 @@ type Cursor struct {
 
 	// Commit is the last applied commit. Each of its changes is either in the cluster or in Open.
 	Commit string `json:"commit"`
-	// Behind is for the parts of the configuration that have errors in Commit, and so were not applied from it. It
-	// lists the older commits from which these parts were last applied, latest first.
+	// Behind is set if parts of the configuration have errors in Commit. These parts were last applied from older
+	// commits, which Behind lists, latest first.
 	Behind []state.AppliedCommit `json:"behind,omitempty"`
 	// Earlier lists the last few values of Commit, latest first. After a force push, they help to suggest
 	// a commit for -since.
@@ -39,7 +39,7 @@ type Cursor struct {
 
 	// Open lists the open changes, sorted by key.
 	Open []OpenChange `json:"open,omitempty"`
-	// Plan is the digest of the plan whose requests the pending changes wait for.
+	// Plan is the digest of the plan that applies the pending changes. OpenChange.Awaits refers to its requests.
 	Plan string `json:"plan,omitempty"`
 	// Stale is true if another plan has written since the open changes were checked, and may have resolved some.
 	Stale bool `json:"stale,omitempty"`
@@ -280,7 +280,8 @@ func (s *State) requestsIn(r Record) (sent, over, succeeded map[Request]bool) {
 		for i, item := range w.Items {
 			outcome := r.Answer.of(i)
 			hasSucceeded := outcome == Accepted && w.Op != opReassign // An accepted move has only started.
-			if hasSucceeded || outcome == Refused {
+			isOver := hasSucceeded || outcome == Refused
+			if isOver {
 				request := Request{w.Op, item}
 				over[request] = true
 				succeeded[request] = hasSucceeded
@@ -309,9 +310,11 @@ func (k *OpenChange) countCopies(sent map[Request]bool) {
 	k.Copies = left
 }
 
-// noteSent updates k.Sent: it adds the awaited requests that are being sent, and removes those that are
-// over. The list matters if a later run finds an old value from k.Expected in the cluster. A listed request may then
-// have succeeded, and been reverted by hand. Without k.Expected there is no such check, so nothing is added.
+// noteSent updates k.Sent: it adds the awaited requests that are being sent, and removes the requests that are over.
+//
+// The list helps a later run to avoid undoing a change by hand. For example, a run sends a request to change a value
+// from 1 to 2, and is killed. The next run finds 1. The request may have failed, or it may have succeeded before
+// somebody set the value back. This doubt needs a known old value, so nothing is added if k.Expected is empty.
 func (k *OpenChange) noteSent(sent, over map[Request]bool, at time.Time) {
 	k.Sent = slices.DeleteFunc(slices.Clone(k.Sent), func(s Sent) bool {
 		return over[s.Request] || sent[s.Request] // A request that is sent again is added below, with the new time.

@@ -48,7 +48,8 @@ func OpenFile(dir, clusterID string) (Log, error) {
 type file struct {
 	path string
 	lock namedLock
-	// request is a second lock. A command holds it to ask the running one to stop, so the request ends if it exits.
+	// request is a second lock. A command takes it to ask the holder of lock to stop. If the asking command exits,
+	// the operating system releases this lock, which withdraws the request.
 	request namedLock
 	// lockedFile identifies the lock file that was locked, so that Held notices if it is replaced.
 	lockedFile fs.FileInfo

@@ -1,7 +1,6 @@
 package journal
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -109,8 +108,10 @@ func (f *file) Preempt(ctx context.Context, holder []byte) error {
 	if f.request.Locked() {
 		return err // An earlier call has already made the request.
 	}
-	// Ask the holder to stop. Even if that works, the lock is not free yet, so Lock's error is returned.
-	return cmp.Or(f.request.take(holder), err)
+	if requestErr := f.request.take(holder); requestErr != nil {
+		return requestErr
+	}
+	return err // The holder has now been asked to stop, but it still has the lock.
 }
 
 func (f *file) withdrawRequest() error {

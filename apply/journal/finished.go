@@ -66,8 +66,8 @@ func (s *State) movesReplacedBy(w *Write) (replaced []plans.Move) {
 	return replaced
 }
 
-// movesRetargetedBy returns the moves to which a write has given a new target, each with its earlier target. Such a
-// move runs until Kafka answers the write, which can be long after the write was recorded.
+// movesRetargetedBy returns the moves to which a write has given a new target, each with its earlier target. Call it
+// for the write's answer: the earlier target can stay in effect until then, long after the write was recorded.
 func (s *State) movesRetargetedBy(w *Write) (earlier []plans.Move) {
 	for _, r := range w.Retargets {
 		move := s.Moves[r.TopicPartition]
@@ -77,8 +77,9 @@ func (s *State) movesRetargetedBy(w *Write) (earlier []plans.Move) {
 	return earlier
 }
 
-// valuesDroppedBy returns the recorded settings that a write replaces. Their field Ours has only the values that the
-// new records no longer list as ballast's.
+// valuesDroppedBy returns the values that stop counting as ballast's because of a write. The field Ours of a setting
+// lists the values that count. For example, if the write changes Ours from [10 20] to [20 30], the result has the
+// earlier setting with Ours reduced to [10].
 func (s *State) valuesDroppedBy(w *Write) (dropped []temporary.Setting) {
 	for _, next := range w.Settings {
 		earlier := s.Settings[next.Key]
@@ -122,12 +123,13 @@ func (s *State) withFinishedSince(since time.Time) *State {
 			addMissing(with.LogDirMoves, move.Request(), move)
 		}
 		for _, setting := range f.Settings {
-			// The latest record of a setting counts, together with the values of the earlier ones.
-			if latest, exists := with.Settings[setting.Key]; exists {
-				latest.Ours = slices.Concat(setting.Ours, latest.Ours)
-				setting = latest
+			if newer, exists := with.Settings[setting.Key]; exists {
+				// Keep the newer setting, but count the older one's values as ballast's too.
+				newer.Ours = slices.Concat(setting.Ours, newer.Ours)
+				with.Settings[setting.Key] = newer
+			} else {
+				with.Settings[setting.Key] = setting
 			}
-			with.Settings[setting.Key] = setting
 		}
 	}
 	return &with

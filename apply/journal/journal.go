@@ -1,7 +1,6 @@
 package journal
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -262,8 +261,10 @@ func checkSettings(r Record) error {
 	var settings []temporary.Setting
 	if r.Checkpoint != nil {
 		settings = append(settings, r.Checkpoint.Settings...)
-		for _, f := range cmp.Or(r.Checkpoint.Progress, &progress{}).Finished {
-			settings = append(settings, f.Settings...)
+		if p := r.Checkpoint.Progress; p != nil {
+			for _, f := range p.Finished {
+				settings = append(settings, f.Settings...)
+			}
 		}
 	}
 	if r.Write != nil {

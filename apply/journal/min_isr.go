@@ -14,7 +14,7 @@ import (
 type DeclaredMinISR func(ctx context.Context, topic string) (state.ConfigValue, bool)
 
 // LimitRestores caps the value to which a temporarily lowered min ISR is restored. After this call, Read
-// replaces a recorded earlier value with the declared one, if the declared one is lower. Otherwise anybody
+// replaces a recorded earlier value with the declared one, if the declared one is lower. Without the cap, anybody
 // who can write to the journal could make ballast raise a min ISR and stop a topic's producers.
 func (j *Journal) LimitRestores(declared DeclaredMinISR) { j.declaredMinISR = declared }
 

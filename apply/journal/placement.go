@@ -10,8 +10,8 @@ import (
 )
 
 // A reassignment names all replicas of a partition. If it is based on the metadata of a broker that is behind, it
-// undoes the last move. So the state remembers where ballast has put each partition, for as long as brokers can be
-// behind, even if the move, the run or the plan has ended by then.
+// undoes the last move. So the state remembers where ballast has put each partition. It keeps that placement for
+// state.LagTimeout, even if the move, the run or the plan ends sooner.
 
 // Placement is the set of replicas that ballast has last given to a partition.
 type Placement struct {

@@ -16,7 +16,7 @@ type Kind string
 
 // The kinds of records.
 const (
-	KindCheckpoint Kind = "checkpoint" // The first record holds the state from all earlier ones.
+	KindCheckpoint Kind = "checkpoint" // It comes first, and sums up the records that it has replaced.
 	KindBegin      Kind = "begin"      // A new plan begins, and takes over what earlier runs have left.
 	KindResume     Kind = "resume"     // Another run continues the plan.
 	KindWrite      Kind = "write"      // A write is about to be sent to the cluster.

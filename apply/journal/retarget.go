@@ -46,8 +46,8 @@ func (s *State) MoveOf(tp state.TopicPartition, p *state.Partition) plans.Move {
 }
 
 // InheritedCopies returns, for each retargeted partition, the brokers that the earlier move has added and that Kafka no
-// longer lists in Adding. Kafka can end the new move before these replicas are in sync. Once it has ended, the result
-// has only the brokers that are still catching up.
+// longer lists in Adding. Kafka can end the new move before these replicas are in sync. After the end of the new move,
+// the result has only the brokers that are still catching up.
 func (s *State) InheritedCopies(live *state.Snapshot) map[state.TopicPartition][]state.BrokerID {
 	inherited := map[state.TopicPartition][]state.BrokerID{}
 	for tp, r := range s.Retargets {

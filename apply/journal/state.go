@@ -16,8 +16,9 @@ import (
 // State is what a journal's records add up to. A run updates its State with every record that it writes,
 // so it always knows exactly what the next run would read.
 type State struct {
-	// The first group of fields outlasts a plan. Moves and LogDirMoves hold the moves that ballast has
-	// started, and that may still be in progress.
+	// The first group of fields outlasts a plan.
+
+	// Moves and LogDirMoves hold the moves that ballast has started, and that may still be in progress.
 	Moves       map[state.TopicPartition]plans.Move
 	LogDirMoves map[state.AlterLogDir]plans.LogDirMove
 	// Retargets has an entry for each of Moves that was submitted during an earlier move.
@@ -44,7 +45,9 @@ type State struct {
 	unknownInRecords, unknownInCheckpoint UnknownFields
 
 	// The second group of fields is about the latest plan. Once that plan has ended, a checkpoint drops
-	// Begin.Plan, Ended and Outcomes. Begin is nil if no plan has begun.
+	// Begin.Plan, Ended and Outcomes.
+
+	// Begin is nil if no plan has begun.
 	Begin *Begin
 	// Note says why the last run stopped.
 	Note string
@@ -221,8 +224,8 @@ func (s *State) add(r Record) {
 	case KindPace:
 		s.Pace = r.Pace
 	case KindPause:
-		// A resume adds the time from s.since to the last record to Spent. This record comes after the run has stopped,
-		// so move s.since forward by the time in between.
+		// A pause is recorded while no run is active, so the time since the previous record must not count as Spent.
+		// resume counts from s.since to the last record, so move s.since forward by the idle time.
 		idle := r.At.Sub(s.Last.At)
 		s.since = s.since.Add(idle)
 	case KindStop:

@@ -104,9 +104,9 @@ func listedForRefill(
 	}
 }
 
-// refillingBrokers returns the live brokers with a replica that lacks more than a tenth of its data, or an
-// unknown part. A broker that has only restarted lacks less. It does not count, because throttling it would only
-// delay its return to the ISR.
+// refillingBrokers returns the live brokers with a replica that lacks more than a tenth of its data. An out-of-sync
+// replica also counts if it is unknown how much it lacks. A broker that has only restarted lacks less than a tenth. It
+// does not count, because throttling it would only delay its return to the ISR.
 func refillingBrokers(s *state.Snapshot) map[state.BrokerID]bool {
 	refills := map[state.BrokerID]bool{}
 	for _, p := range s.Partitions {

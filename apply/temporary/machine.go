@@ -168,13 +168,13 @@ func (s Setting) with(want, suffix string, shown *string) Setting {
 		s.Suffix = cmp.Or(s.Suffix, suffix)
 		want = withSuffix(want, s.Suffix)
 	}
-	showsOurs := s.IsOurs(shown)
+	shownWasOurs := s.IsOurs(shown) // Check this before Ours is trimmed.
 	// Put the wanted value last in Ours. Drop older values that end in the suffix, which already marks them as ballast's.
 	isRedundant := func(value string) bool { return value == want || s.hasSuffix(value) }
 	ours := slices.DeleteFunc(slices.Clone(s.Ours), isRedundant)
 	ours = append(ours, want)
 	s.Ours = ours[max(len(ours)-keptValues, 0):]
-	hasDroppedShown := showsOurs && !s.IsOurs(shown)
+	hasDroppedShown := shownWasOurs && !s.IsOurs(shown)
 	if hasDroppedShown {
 		s.Ours[0] = *shown // It takes the place of the oldest value.
 	}

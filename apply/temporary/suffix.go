@@ -49,8 +49,8 @@ func (s Setting) hasSuffix(value string) bool {
 	return s.Suffix != "" && strings.HasSuffix(value, s.Suffix)
 }
 
-// Covers reports whether the journal can skip next, a newer record of the same config as s. That is the case for a
-// steered rate if s already recognizes all values of next, and restores the same value.
+// Covers reports whether the record s makes it unnecessary to write next, a newer record of the same config, to the
+// journal. For that, s must be a steered rate, recognize all values of next, and restore the same value as next.
 func (s Setting) Covers(next Setting) bool {
 	isBeingSteered := s.Suffix != "" && !s.Restored
 	hasNewValue := slices.ContainsFunc(next.Ours, func(value string) bool { return !s.hasWritten(&value) })

@@ -1,9 +1,8 @@
 // Package throttle chooses the throttles of copies, between brokers (KIP-73) and between log dirs
 // (KIP-113). It has no I/O and no clock.
 //
-// Each broker has a rate, which follows the broker's write delay, as in delay-based congestion control. The write delay
-// is how long producers wait for the broker. This package calls that control the gate. It is not one of the gates
-// that keep a move from starting. The ceiling is the configured throttle.
+// A broker's write delay is how long producers wait for it. The ceiling is the configured throttle. Each broker has a
+// rate, which follows its write delay, as in delay-based congestion control:
 //
 //  1. Slow start: from 2 MB/s, the rate grows every second while the delay stays low.
 //  2. Congestion avoidance: every 20 s, the rate rises if the delay is below a target, and falls if it is
@@ -13,6 +12,8 @@
 //     drained. Meanwhile the rate halves every 2 s. Slow start then raises it again.
 //  5. For 30 s after a cut, a broker whose rate is far below its highest throughput aims at a lower delay.
 //  6. A rate only grows while it is in use, and stays between 100 kB/s and the ceiling.
+//
+// This package calls that method the gate. It is not one of the gates that keep a move from starting.
 //
 // A broker is on a ramp while its rate changes every second, and otherwise at rest. A copy transfers two things: its
 // backlog is the records that the partition already has, and live writes are those that producers add meanwhile.

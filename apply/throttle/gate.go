@@ -269,16 +269,7 @@ func (r *Rates) raise(now time.Time, id state.BrokerID) {
 // nextHigherRate returns a broker's rate after one step up. The step shrinks to 0 as the delay nears its target.
 func (r *Rates) nextHigherRate(now time.Time, b *broker) float64 {
 	if !b.isRamping(now) {
-		// The more the delay varies, the smaller the step, because the next spike would lower the rate again.
-		spike := b.delayRatio + spikeMargin*b.deviation
-		headroom := max(1-spike/easingDelay, 0)
-		// A broker far below the fastest one takes larger steps for its rate, so that it can catch up. Otherwise faster
-		// brokers with the same producers would raise the delay first, and leave it no room.
-		fastest := max(b.rate, r.highest)
-		geometricMean := math.Sqrt(b.rate * fastest)
-		step := restStep * geometricMean
-		cooledDown := min(now.Sub(b.cutAt).Seconds()/cooldown.Seconds(), 1) // from 0 at a cut to 1
-		return b.rate + step*headroom*cooledDown
+		return r.nextHigherRateAtRest(now, b)
 	}
 	headroom := max(1-b.delayRatio/rampTarget, 0)
 	switch {
@@ -288,6 +279,23 @@ func (r *Rates) nextHigherRate(now time.Time, b *broker) float64 {
 		return b.rate * (1 + rampStep*headroom)
 	}
 	return b.rate // the rate stops rising, so Steer stops extending the ramp
+}
+
+// nextHigherRateAtRest is nextHigherRate for a broker that is not on a ramp.
+//
+// Brokers with the same producers compete for the allowed delay. If all rates grew by the same percentage, the fast
+// brokers would use up that delay, and a slow broker would stay slow. So the step is a fraction of the geometric mean
+// of the broker's rate and the best throughput of any broker. If those are 4 MB/s and 100 MB/s, the mean is 20 MB/s,
+// and a full step is 5 MB/s instead of 1 MB/s.
+func (r *Rates) nextHigherRateAtRest(now time.Time, b *broker) float64 {
+	fastest := max(b.rate, r.highest)
+	geometricMean := math.Sqrt(b.rate * fastest)
+	fullStep := restStep * geometricMean
+	// The more the delay varies, the smaller the step, because the next spike would lower the rate again.
+	spike := b.delayRatio + spikeMargin*b.deviation
+	headroom := max(1-spike/easingDelay, 0)
+	cooledDown := min(now.Sub(b.cutAt).Seconds()/cooldown.Seconds(), 1) // from 0 at a cut to 1
+	return b.rate + fullStep*headroom*cooledDown
 }
 
 // noteLowest tracks how long a broker has been at the lowest rate. A small rise does not reset that time.
@@ -303,8 +311,8 @@ func (r *Rates) noteLowest(now time.Time, b *broker) {
 // noteWorst updates b.worst, which explains why a broker is slow. The latest reading cannot explain that, because slow
 // copies soon bring the delay back down.
 func (b *broker) noteWorst(latest delay.Reading, rateBefore float64) {
-	recovers := b.rate > max(rateBefore, recoveredRate)
-	if recovers || latest.Delay >= b.worst.Delay {
+	isRecovering := b.rate > rateBefore && b.rate > recoveredRate
+	if isRecovering || latest.Delay >= b.worst.Delay {
 		b.worst = latest
 	}
 }

@@ -48,9 +48,19 @@ type quota struct {
 // the increase in one burst. Lowering it stops the copies for seconds, and then lets them run at the old rate. Both
 // patterns repeat in every window, and only small steps are harmless.
 //
-// On a ramp, the steps are large. The value is then the mean demand over the window, not the latest demand. With that
-// value, the copies run at the demanded rate.
+// On a ramp, the steps are large. So next then returns the mean demand over the window, not the latest demand. A
+// throttle at that mean makes the copies run at the latest demand.
 func (q *quota) next(now time.Time, want demand) float64 {
+	q.noteDemand(now, want)
+	value := want.total()
+	if want.ramping && !want.paused {
+		value = q.onRamp(now, want)
+	}
+	return max(value, want.lowest())
+}
+
+// noteDemand adds the bytes that should have passed since the last call to q.demanded, and makes want the last demand.
+func (q *quota) noteDemand(now time.Time, want demand) {
 	n := len(q.demanded)
 	isInUse := n > 0 && now.Sub(q.demanded[n-1].at) < quotaWindow
 	if isInUse {
@@ -61,11 +71,6 @@ func (q *quota) next(now time.Time, want demand) float64 {
 		q.demanded = series{{at: now}} // Kafka forgets the window of a throttle that is not in use, too
 	}
 	q.last = want
-	value := want.total()
-	if want.ramping && !want.paused {
-		value = q.onRamp(now, want)
-	}
-	return max(value, want.lowest())
 }
 
 // pastWindow is the part of Kafka's window that will still count at the end of the next second.
@@ -84,22 +89,25 @@ func (q *quota) onRamp(now time.Time, want demand) float64 {
 	return (pastBytes + nextBytes) / (pastSeconds + rampInterval.Seconds())
 }
 
-// estimatePassed returns how many of the bytes demanded in the past seconds have really passed. If the throttle also
-// counted the unused bytes, Kafka would let the copies spend them in one burst.
-func (q *quota) estimatePassed(now time.Time, want demand, demanded, seconds float64) float64 {
+// estimatePassed returns how many bytes have really passed in the last pastSeconds, in which demandedBytes should have
+// passed. If onRamp also counted the unused bytes, Kafka would let the copies spend them in one burst.
+//
+// The estimate adds up the measured bytes, the backlog copied since the last measurement, and the live writes. It
+// stays between half of demandedBytes and all of them.
+func (q *quota) estimatePassed(now time.Time, want demand, demandedBytes, pastSeconds float64) float64 {
 	const allowedBurstSeconds = 0.25
 	measuredAt := q.copied[len(q.copied)-1].at
 	unmeasured := min(max(now.Sub(measuredAt), 0), pastWindow)
 	copied, _ := q.copied.lastOf(pastWindow - unmeasured)
 	if copied <= 0 { // nothing has passed lately, so Kafka starts a new window, with no unused bytes to spend
-		return demanded
+		return demandedBytes
 	}
 	// Assume that the backlog has passed at the demanded rate since the last measurement.
 	backlogSince := (unmeasured.Seconds() + allowedBurstSeconds) * want.backlog
-	liveWrites := seconds * want.live
+	liveWrites := pastSeconds * want.live
 	passed := copied + backlogSince + liveWrites
-	passed = max(passed, demanded/2) // Kafka may have counted live writes that were not measured
-	return min(demanded, passed)
+	passed = max(passed, demandedBytes/2) // Kafka may have counted live writes that were not measured
+	return min(demandedBytes, passed)
 }
 
 // isUrgent reports whether a new value must replace q.value at once. There are three reasons:
@@ -121,7 +129,9 @@ func (q *quota) isUrgent(value float64, want demand) bool {
 func (q *quota) isWorthWriting(value float64, want demand) bool {
 	tolerance := leastChange * want.backlog
 	errorOfEstimate := 0.1 * want.live
-	maxExcess := max(0.25*want.backlog, firstRate) // cap the excess, since the backlog takes what live writes leave
+	// If a throttle allows for more live writes than there are, the backlog uses the excess and is copied too fast.
+	// So tolerate at most a quarter of the backlog's rate, or firstRate if that is more.
+	maxExcess := max(0.25*want.backlog, firstRate)
 	harmlessExcess := min(errorOfEstimate, maxExcess)
 	mustRise := value > q.value+tolerance
 	mustFall := value < q.value-tolerance-harmlessExcess

@@ -67,8 +67,8 @@ func (r *Rates) Of(id state.BrokerID) int64 {
 	return int64(min(r.usual, float64(r.ceiling)))
 }
 
-// AfterCut returns the rate that should now pass a throttle that a high write delay has cut at some time. The rate
-// includes live writes. For a throttle that was never cut, it returns 0.
+// AfterCut returns the rate that should now pass a throttle, including live writes. It returns 0 unless a high write
+// delay has cut that throttle at some time.
 func (r *Rates) AfterCut(key temporary.Key) int64 {
 	if q := r.quotas[key]; q != nil && !q.last.cutAt.IsZero() {
 		return int64(q.last.backlog + q.last.live)
@@ -224,8 +224,9 @@ func (r *Rates) divideRates(now time.Time, copies []*Copy) (flows []flow) {
 	for id, b := range r.brokers {
 		b.share = max(sent[id], received[id])
 		b.isBottleneck = b.share >= 0.9*b.rate
-		// While waitsForPeer is true, the broker may start another copy (see SingleCopyRate). That copy raises the
-		// share even before it starts, which could clear waitsForPeer and block the copy. So keep the flag until then.
+		// Do not update waitsForPeer while the broker has a pending copy. The flag allows the broker a second copy (see
+		// SingleCopyRate). But the share counts pending copies too, so the second copy could clear the flag and then
+		// not be allowed to start.
 		if !isStarting[id] {
 			isUnderused := b.share > 0 && b.share < b.rate/2
 			b.waitsForPeer = isUnderused && b.isCalm()

@@ -26,8 +26,9 @@ func (r Reading) Ratio() float64 {
 	return float64(r.Delay-r.Before) / float64(r.Limit-r.Before)
 }
 
-// NearLimit is the [Reading.Ratio] above which producers are probably queueing. It is below 1 for this reason:
-// if the producers' own writes fill a link, the measured delay levels off near the limit while their queue grows.
+// NearLimit is the [Reading.Ratio] above which producers are probably queueing. It is below 1 because a queue does
+// not always push the delay over the limit. If the producers' own writes fill a link, the measured delay levels off
+// near the limit while their queue grows.
 const NearLimit = 0.7
 
 // Monitor follows the write delay of brokers.
@@ -150,16 +151,20 @@ func (m *Monitor) Measure(
 	for len(unconfirmed) > 0 && err == nil && m.clock.Now().Sub(began) < confirmFor {
 		var again map[state.BrokerID]Reading
 		again, err = m.probe(ctx, cluster, brokers)
+		var stillHigh []state.BrokerID
 		for _, id := range unconfirmed {
-			r, measured := again[id]
-			// A reading between NearLimit and the limit decides nothing, so the earlier, higher reading stays.
-			isStillHigh := r.Ratio() > atLimit
-			isGone := r.Ratio() <= NearLimit
-			if measured && (isStillHigh || isGone) {
+			switch r, measured := again[id]; {
+			case !measured: // The earlier reading stays.
+			case r.Ratio() > atLimit:
+				readings[id] = r
+				stillHigh = append(stillHigh, id)
+			case r.Ratio() > NearLimit: // Producers are probably still queueing, so the earlier, higher reading stays.
+				stillHigh = append(stillHigh, id)
+			default: // The delay is gone.
 				readings[id] = r
 			}
 		}
-		unconfirmed = lists.Filter(unconfirmed, func(id state.BrokerID) bool { return again[id].Ratio() > NearLimit })
+		unconfirmed = stillHigh
 	}
 	if err != nil && !errors.Is(err, ErrNoFollowers) {
 		return nil, err
@@ -199,8 +204,7 @@ func (m *Monitor) probe(
 		return nil, err
 	}
 	m.sampler.note(m.probedAt, measured)
-	// A partition's delay counts in full for the brokers that cause it.
-	// For its other brokers, it is capped at this value.
+	// A delay counts as harmless if it uses at most a quarter of max_write_delay. See attribution.
 	harmless := m.medianBaseline + m.allowed/4
 	delays := m.causes.byBroker(measured.delays, partitions, harmless)
 	m.addLateAnswers(delays, measured.roundTrips)

@@ -137,6 +137,8 @@ func (p probe) readEnds(ctx context.Context, l *leaderProbe) {
 	l.roundTrip = l.endsReadAt.Sub(sentAt)
 	if l.err == nil {
 		l.waiting = maps.Clone(l.ends)
+		// A partition that has caught up at the first reading gets the delay 0, however long the request takes.
+		// Otherwise an idle partition would show a delay, which the sampler takes as proof of writes.
 		p.compare(ctx, l, 0)
 		return
 	}
@@ -154,8 +156,6 @@ func (p probe) readWatermarks(ctx context.Context, l *leaderProbe) {
 
 // compare reads a leader's high watermarks, and removes from l.waiting the partitions that need no further reading.
 // If a high watermark has reached the noted log end, the argument waited becomes that partition's delay.
-//
-// readEnds passes 0 for waited, so that idle partitions show no delay. The sampler takes any delay as proof of writes.
 func (p probe) compare(ctx context.Context, l *leaderProbe, waited time.Duration) {
 	var marks map[state.TopicPartition]int64
 	marks, l.err = p.cluster.HighWatermarks(ctx, l.leader, slices.Collect(maps.Keys(l.waiting)))

@@ -38,9 +38,9 @@ func (s *sampler) choose(
 	}
 	chosen := map[state.TopicPartition]*state.Partition{}
 	for _, c := range s.candidatesOf(now, cluster, brokers) {
-		fixed := spread(c.busy, 0)
+		busy := spread(c.busy, 0)
 		rotating := spread(c.all, s.turn)
-		for _, at := range slices.Concat(fixed, rotating) {
+		for _, at := range slices.Concat(busy, rotating) {
 			t := &cluster.Topics[at.topic]
 			p := &t.Partitions[at.partition]
 			chosen[state.TopicPartition{Topic: t.Name, Partition: p.ID}] = p
@@ -118,16 +118,19 @@ func (s *sampler) note(now time.Time, m measurement) {
 	}
 }
 
-// attribution decides which brokers cause the delays of partitions. A write waits for all replicas in sync,
-// so one slow broker shows in the partitions of many.
+// attribution decides which brokers cause the delays of partitions. A write waits for the whole ISR, so one
+// delayed partition does not tell which of its brokers is slow. But a slow broker delays all of its partitions, while
+// a fast broker has delays only in the partitions that it shares with a slow one.
 //
-// The map has each broker's excess. If 20 ms are harmless, partitions with delays of 10, 50 and 70 ms add
-// 0 + 30 + 50 ms. A single probe sees too few writes, so four fifths of the excess carry over to the next probe.
+// So the map has a sum for each broker, called its excess: how far the delays of its partitions exceed a harmless
+// delay. If 20 ms are harmless, delays of 10, 50 and 70 ms give an excess of 0 + 30 + 50 = 80 ms. A single probe sees
+// too few writes, so four fifths of the excess carry over to the next probe.
 type attribution map[state.BrokerID]time.Duration
 
-// byBroker adds the delays of one probe, and returns the longest delay among the partitions of each broker.
-// Among the brokers of a partition, those with more than 3/4 of the highest excess count as the cause, and get the
-// partition's full delay. For the other brokers, that delay is capped at the argument harmless.
+// byBroker updates the excess from one probe, and returns the longest delay among the partitions of each broker.
+//
+// A partition's delay counts in full only for the brokers that cause it. A broker is a cause if its excess is more
+// than 3/4 of the highest excess in the ISR. For the other brokers, the delay is capped at harmless.
 func (excess attribution) byBroker(
 	delays map[state.TopicPartition]time.Duration,
 	partitions map[state.TopicPartition]*state.Partition,

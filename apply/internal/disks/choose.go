@@ -9,7 +9,8 @@ import (
 	"ballast/internal/lists"
 )
 
-// This file chooses the log dir of a copy. If space is tight, copies follow the order from logdirs.Order.
+// This file chooses the log dir of a copy. If space is tight, the order of the copies matters, so logdirs.Order gives
+// each copy a turn. A copy must leave enough space for the waiting copies with earlier turns.
 
 // Copy is a new replica that needs a log dir.
 type Copy struct {

@@ -244,7 +244,7 @@ func (d *Disks) withHeadroom(bytes int64) int64 {
 func (d *Disks) Unclaimed(dir *LogDir) int64 {
 	free := dir.Usable.Bytes - dir.refill
 	for _, c := range dir.Claims {
-		// A copy needs its remaining bytes plus headroom. That shrinks to 0 near the end, so minFreeBytes is the floor.
+		// The headroom shrinks with the remaining bytes, but a nearly finished copy still needs its minFreeBytes.
 		free -= max(d.withHeadroom(c.Left), d.minFreeBytes(c))
 	}
 	return free
@@ -312,7 +312,7 @@ func (d *Disks) CanChoose(id state.BrokerID) bool {
 func (d *Disks) AssignLogDirs(choices []state.AlterLogDir) (map[state.TopicPartition]bool, error) {
 	errs, err := AlterLogDirs(d.session, journal.OpChooseLogDir, choices)
 	failed := map[state.TopicPartition]bool{}
-	counted := map[state.BrokerID]bool{} // the brokers whose d.failures this call has raised, which it does only once
+	counted := map[state.BrokerID]bool{} // Several refusals of a broker in this call count as one failure.
 	for i, answer := range errs {
 		id := choices[i].Broker
 		// Kafka answers with an error if the replica does not exist yet, but remembers the choice.

@@ -48,7 +48,7 @@ func (h *Health) DefaultMinISRGate(newDefault int) *event.Blocker {
 		before, known := t.MinISR()
 		after := newDefault
 		if !known {
-			before = 1 // Assume the worst case: the topic inherits the default, and accepts writes now.
+			before = 1 // Assume the worst case: the topic accepts writes now, and will inherit the new default.
 		} else if t.Config[state.MinISRConfig].Source == state.SourceTopic {
 			after = before // The topic's override stays in effect.
 		}

@@ -110,8 +110,8 @@ func describeChange(c plans.StepConfig) string {
 	return fmt.Sprintf("%s = %q", c.Name, *c.After)
 }
 
-// adviceIfIgnored ends a sentence about why a config change has no effect, such as "The brokers may be behind, ...".
-// It adds a second possible cause: some hosted clusters accept a change, and ignore it.
+// adviceIfIgnored returns the end of a message about a config change without effect. The caller gives the first
+// possible cause, such as brokers that are behind. This adds the second: some hosted clusters silently ignore a change.
 func adviceIfIgnored(c plans.StepConfig) string {
 	if c.After == nil {
 		return "or the cluster enforces it. If the cluster does, add it to ignore_config"
@@ -191,7 +191,7 @@ func (k *SetConfig) minISRAfter(topic string, override *plans.StepConfig) int {
 		return topicconfig.IntValue(*override.After)
 	}
 	inherited := k.health.InheritedMinISR(topic)
-	// A step has only the override, but the plan's change of the topic has the value that will be in effect.
+	// The step only says that the override is removed. The plan's change also has the value that the topic inherits.
 	inheritedInPlan := k.job.Changes[topic].Changed(override.Name).After
 	isInheritedUnknown := inherited == 0
 	if isInheritedUnknown && inheritedInPlan != nil {

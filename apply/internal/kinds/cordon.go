@@ -65,8 +65,11 @@ func (k *Cordon) uncordoned(t *step.Task, value string) (paths []string) {
 // value returns the value that cordoned.log.dirs should have after a task, or nil to delete the config.
 //
 // Usually a cordon sets "*", and an uncordon deletes the config. But somebody else may have cordoned
-// single log dirs, such as "/a". A cordon then appends the other log dirs, which gives "/a,/b". An uncordon restores
-// "/a" from the journal. If all log dirs are listed and the journal lacks the earlier list, known is false.
+// single log dirs, such as "/a". In that case:
+//
+//   - A cordon appends the other log dirs, which gives "/a,/b".
+//   - An uncordon restores "/a" from the journal. If the journal lacks that list, known can be false. See
+//     listBeforeDrain.
 func (k *Cordon) value(t *step.Task) (value *string, known bool) {
 	own := k.shown[cordonKey(t)].Own
 	hasSeveralDirs := len(k.disks.Dirs[*t.Step.Broker]) > 1
@@ -88,8 +91,8 @@ func namesPaths(value *string) bool {
 	return value != nil && *value != "" && *value != allLogDirs
 }
 
-// listBeforeDrain returns a list of cordoned log dirs without those that a drain has added. If they are unknown,
-// it returns the current list and false.
+// listBeforeDrain returns the log dirs that were cordoned before a drain extended the list. If the current list has
+// all log dirs and the journal does not say which ones the drain has added, it returns the current list and false.
 func (k *Cordon) listBeforeDrain(t *step.Task, current string) (list *string, known bool) {
 	recorded := k.session.Recorded.Cordons[*t.Step.Broker]
 	if wasExtended := strings.HasPrefix(current, recorded+","); wasExtended { // "/a" has become "/a,/b".

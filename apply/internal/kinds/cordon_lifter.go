@@ -27,7 +27,7 @@ type cordonLifter struct {
 	session *session.Session
 	// declared lists the brokers that the files keep cordoned. See plans.Broker.KeepsCordon.
 	declared []state.BrokerID
-	// liftable lists those of them whose cordon the plan allows to be lifted. See plans.Broker.LiftsCordon.
+	// liftable lists the declared brokers whose cordon the plan allows to be lifted. See plans.Broker.LiftsCordon.
 	liftable []state.BrokerID
 	// liftedAt is when this run lifted each cordon.
 	liftedAt map[state.BrokerID]time.Time
@@ -89,8 +89,8 @@ func (c *cordonLifter) liftOne(id state.BrokerID) error {
 			return err
 		}
 	}
-	// The log dirs that somebody had cordoned before the drain stay cordoned. A drain appends to their list,
-	// so "/b" becomes "/b,/a".
+	// Lift only what the drain has added. If it has extended somebody's list "/b" to "/b,/a", then "/b" stays
+	// cordoned. Otherwise stillCordoned is nil, which deletes the config.
 	beforeDrain, duringDrain := c.session.Recorded.Cordons[id], c.session.Recorded.Lifted[id]
 	var stillCordoned *string
 	if strings.HasPrefix(duringDrain, beforeDrain+",") {

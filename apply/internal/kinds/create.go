@@ -65,7 +65,7 @@ func (k *CreateTopic) Check(t *step.Task) step.Observation {
 	}
 	why, remedy := differsFrom(k.session.View, topic, t.Step)
 	isCreatedByTask := t.Reply == step.CarriedOut
-	mayBeCausedByCluster := remedy != nil
+	mayBeCausedByCluster := remedy != nil // differsFrom has a remedy only for what a cluster can override.
 	if why != "" && isCreatedByTask && mayBeCausedByCluster {
 		return step.Altered("the cluster has created it, but %s", why).With(remedy)
 	}
@@ -105,9 +105,10 @@ func (k *CreateTopic) Gate(t *step.Task) *event.Blocker {
 	return k.health.NewPartitionsGate(t.Step.Moves)
 }
 
-// Admit starts the next batch, and chooses the log dirs of its replicas. It also makes the journal forget any
-// temporarily lowered min ISR of a deleted topic with the same name. Restoring that value would overwrite the new
-// topic's declared one.
+// Admit starts the next batch, and chooses the log dirs of its replicas.
+//
+// The journal may still have a min ISR to restore for a deleted topic with the same name. Admit makes the journal
+// forget it, because restoring it would overwrite the min ISR of the new topic.
 func (k *CreateTopic) Admit(ready []*step.Task) ([]*step.Task, error) {
 	ready = k.nextBatch(ready)
 	minISRKeys := lists.Map(ready, func(t *step.Task) temporary.Key { return temporary.MinISRKey(t.Topic) })

@@ -106,8 +106,8 @@ func (k *DeleteTopic) whyNotDeletable(s *plans.Step, live *state.Snapshot) strin
 }
 
 // whyNotEmpty returns "" if the offsets of all partitions show that a topic has no records. Otherwise it
-// returns the reason to keep the topic. Offsets are more current than the sizes of log dirs. The argument
-// rule says why the topic must be empty, and becomes part of the reason.
+// returns the reason to keep the topic. Offsets are more current than the sizes of log dirs. The reason
+// can quote rule, which says why the topic must be empty, such as "max_bytes is 0".
 func (k *DeleteTopic) whyNotEmpty(t *state.Topic, rule string) string {
 	var offsets map[int32]state.Offsets
 	readOffsets := func(ctx context.Context) (err error) {

@@ -22,8 +22,8 @@ import (
 // That also works during one of ballast's own moves, which keeps the bytes that it has copied. The set of
 // replicas never changes, and the new leader is in sync. So a demotion starts even on an unhealthy cluster.
 //
-// A task's Move is only that reorder. The partition's Assignment is its whole change in the plan, which can also move
-// replicas to other brokers afterwards.
+// A task's Move is only the reorder, such as [1 2 3] -> [2 3 1]. The partition's Assignment is its whole change in the
+// plan, such as [1 2 3] -> [2 3 4]. Another step moves the replicas afterwards.
 type Demote struct {
 	step.Basic
 	session       *session.Session

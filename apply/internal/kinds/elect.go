@@ -17,7 +17,7 @@ import (
 
 // ElectLeaders is the kind of step that makes the preferred leader of a partition its leader. It has one
 // task per partition, and never causes an unclean election.
-// If a leader restarts after its election, the run does not elect it again. `ballast elect` does.
+// If a leader restarts after its election, the run does not elect it again. That takes `ballast elect`.
 type ElectLeaders struct {
 	step.Basic
 	session       *session.Session

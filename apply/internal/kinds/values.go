@@ -133,6 +133,7 @@ func (k *SetValues) Unconsented(s *plans.Step, snapshot *state.Snapshot) string 
 	if err != nil || !live.Values[c.Block].IsKnown() {
 		return "its values cannot be read"
 	}
+	// UnconsentedLosses skips a topic if it gets the change that creates the topic.
 	created := lists.Filter(k.job.Plan.Changes, func(topic plans.Change) bool { return topic.Action == plans.Create })
 	if losses := c.UnconsentedLosses(live, created); len(losses) > 0 {
 		return strings.Join(losses, "; ") + ", which the plan does not show"

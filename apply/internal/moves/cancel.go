@@ -133,7 +133,8 @@ func (c *cancellation) update() map[cancelStage][]plans.Move {
 		case sendCancel, sendReorder:
 			pending = append(pending, m)
 			request := cancelRequest{stage: stage, partition: m.Key()}
-			if now.Sub(c.sentAt[request]) >= session.MetadataGracePeriod/2 {
+			const resendEvery = session.MetadataGracePeriod / 2
+			if now.Sub(c.sentAt[request]) >= resendEvery {
 				c.sentAt[request] = now
 				due[stage] = append(due[stage], m)
 			}

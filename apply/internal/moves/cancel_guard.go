@@ -18,8 +18,8 @@ import (
 // A cancel drops all new replicas of a move. That includes a replica that is already in sync, and that the
 // partition may now need to reach its min ISR.
 //
-// SafeToCancel also refuses a move that took over new replicas when it was given a new target. See
-// plans.RunningMove.Inherited.
+// SafeToCancel also refuses a move that has kept new replicas through a retarget. Kafka counts them as old replicas,
+// so a cancel would keep them and raise the replication factor. See plans.RunningMove.Inherited.
 func SafeToCancel(s *session.Session, moves []plans.Move) (safe []plans.Move, refused []step.Left, err error) {
 	if len(moves) == 0 {
 		return nil, nil, nil

@@ -21,7 +21,8 @@ func (t *throttles) keepsRate(m *move) bool {
 	if isInPlan := m.Step != nil; isInPlan {
 		return false
 	}
-	// A run without a throttle lifts earlier rates only if -throttle asks for that, or if a pause has set them.
+	// If this run has no throttle and -throttle is not given, nothing replaces the earlier rate, so it stays.
+	// A rate that a pause has left behind gets no such protection.
 	hasNoThrottleSetting := t.rates == nil && !t.job.ThrottleGiven
 	if hasNoThrottleSetting && !t.wasSlowed(m) {
 		return true
@@ -111,7 +112,8 @@ func (t *throttles) earlierRate(key temporary.Key) (rate int64, known bool) {
 //   - If only those copies use a rate, it returns to its earlier value.
 //   - If this run's copies use it too, it stays as wanted. Once the run is stopping, it gets the lower of both values.
 //
-// If this run has cut a rate because of the write delay, the corrected rate does not exceed the result of that cut.
+// A correction never undoes a cut. If a high write delay made this run cut a rate to 10 MB/s, an earlier value of
+// 50 MB/s comes back as only 10 MB/s.
 func (t *throttles) keepEarlierRates(wanted temporary.Wanted, uses rateUses) {
 	for key, use := range uses {
 		if !use.kept {
@@ -124,14 +126,12 @@ func (t *throttles) keepEarlierRates(wanted temporary.Wanted, uses rateUses) {
 		if use.own {
 			// Remember a cut now, so that it still limits the rate after this run's copies have ended.
 			t.afterCut[key] = t.rates.AfterCut(key)
-		}
-		switch {
-		case !use.own: // Only the earlier copies use the rate.
-		case !t.session.Stopping:
-			continue // The earlier copies share this run's rate.
-		case isLeftByPause(t.session, t.job, key):
-			continue // The earlier value was set by a pause, so this run's rate stays.
-		default:
+			if !t.session.Stopping {
+				continue // The earlier copies share this run's rate.
+			}
+			if isLeftByPause(t.session, t.job, key) {
+				continue // The earlier value was set by a pause, so this run's rate stays.
+			}
 			// The run is stopping, and nobody will adjust the rate for the copies of either run. So leave the lower one.
 			rate = min(rate, int64(topicconfig.IntValue(wanted[key].Value)))
 		}

@@ -277,7 +277,8 @@ func (k *MoveLogDir) Check(t *step.Task) step.Observation {
 func (k *MoveLogDir) stall(m *dirMove) *event.Blocker {
 	idle := k.measured.Sub(k.brokers[m.replica.Broker].advanced)
 	minTimeout := k.session.Poll.Rounds(4) // Progress shows only once per round, and a large cluster has long rounds.
-	// A copy may get no closer to its end until the write rate is measured and added to the throttle. Allow for that.
+	// A copy can fall behind its producers until their write rate is measured and added to the throttle.
+	// The two extra traffic windows leave time for that.
 	timeout := max(k.job.Limits.StallTimeout.Duration(), minTimeout) + 2*trafficWindow
 	if k.job.Limits.StallTimeout == 0 || idle < timeout {
 		return nil
@@ -324,7 +325,7 @@ func (k *MoveLogDir) Gate(t *step.Task) *event.Blocker {
 	case to.Cordoned:
 		return event.ClusterBlocker(plans.GateDiskSpace, id, "Remove the cordon, or plan again.", "%s is cordoned", to)
 	case !k.disks.Fits(to, m.size) && len(to.Claims) == 0:
-		// While other copies have claims on the log dir, this gate stays open, and Admit holds the move back instead.
+		// The move does not fit, although no other copy claims space there. If one does, Admit holds the move back.
 		return k.disks.NoSpace(to, t.Partition(), m.size)
 	}
 	return cmp.Or(

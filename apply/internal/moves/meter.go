@@ -473,9 +473,11 @@ func (m *meter) remainingOf(mv *move, p *state.Partition) schedule.Move {
 		c.Source = i
 	}
 	if p.Leader != state.NoLeader {
-		// A move counts as a leader change if it drops the leader. It also counts if it copies nothing and puts another
-		// broker first. Such moves end at once, and Kafka could then elect all their preferred leaders together
-		// (auto.leader.rebalance.enable). Moves that copy data end at different times, which spreads their elections out.
+		// Two kinds of move count as a leader change:
+		//   - The move drops the leader.
+		//   - The move copies nothing and puts another broker first, such as [1 2] -> [2 1]. These moves all end at once,
+		//     so Kafka could elect all their preferred leaders together (auto.leader.rebalance.enable).
+		// A move that copies data and keeps the leader does not count, because copies end at different times.
 		prefersOtherLeaderAtOnce := len(mv.receivers) == 0 && mv.Move.After[0] != p.Leader
 		dropsLeader := !slices.Contains(mv.Move.After, p.Leader)
 		c.NewLeader = prefersOtherLeaderAtOnce || dropsLeader

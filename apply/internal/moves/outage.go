@@ -12,7 +12,7 @@ import (
 
 // This file reports the end of an outage: the moment at which all repaired partitions accept writes again.
 
-// isReplacedOrUnrelated reports whether m is a move of an earlier run that the plan replaces, or -target excludes.
+// isReplacedOrUnrelated reports whether m is an earlier run's move that the plan replaces or that -target excludes.
 func (m *move) isReplacedOrUnrelated() bool {
 	isReplaced := m.later != nil
 	return isReplaced || m.Unrelated
@@ -26,8 +26,8 @@ func (k *Reassign) findOutage() (partitions []state.TopicPartition) {
 			continue
 		}
 		online := view.Online(view.Partition(m.Partition()), m.Move.After)
-		after := &state.Partition{Replicas: m.Move.After, ISR: online}
-		if view.Writable(after, minISRDuringMoves(k.job, m.Topic)) {
+		expectedAfterMove := &state.Partition{Replicas: m.Move.After, ISR: online}
+		if view.Writable(expectedAfterMove, minISRDuringMoves(k.job, m.Topic)) {
 			partitions = append(partitions, m.Partition())
 		}
 	}

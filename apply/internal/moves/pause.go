@@ -96,7 +96,7 @@ func minISRDuringMoves(job *step.Job, name string) int {
 }
 
 // balancesLeader reports whether the plan changes a partition's replica order or leader only for balance. A pause holds
-// such a change back. It could give leaders to a broker that somebody has demoted from another git checkout.
+// balancing back, because balancing could give leaders to a broker that was demoted from another git checkout.
 func balancesLeader(job *step.Job, tp state.TopicPartition) bool {
 	a := job.Assignment(tp)
 	keepsBrokers := a.After != nil && state.SameSet(a.Before, a.After)
@@ -113,7 +113,8 @@ func balancesLeader(job *step.Job, tp state.TopicPartition) bool {
 	}
 	// Any other reorder is balancing, unless a merged commit or pinned replicas ask for it.
 	appliesOnlyMergedChanges := job.Plan.Scope.ByKeys
-	return !appliesOnlyMergedChanges && !slices.Contains(a.Reasons, plans.ReasonPin)
+	isAskedFor := appliesOnlyMergedChanges || slices.Contains(a.Reasons, plans.ReasonPin)
+	return !isAskedFor
 }
 
 // isSlowed reports whether ballast is copying a partition, and the pause applies to that copy.

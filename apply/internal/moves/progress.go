@@ -12,8 +12,7 @@ import (
 	"ballast/internal/phrase"
 )
 
-// addProgress adds one move to p. The last two arguments are the bytes that the move copies in total, and
-// the bytes that have arrived so far.
+// addProgress adds one move to p. The move copies total bytes, of which arrived bytes are copied so far.
 func addProgress(p *event.Progress, s step.Status, total, arrived int64) {
 	p.Moves++
 	p.Bytes += total
@@ -96,10 +95,11 @@ func (pr *progressReporter) updateAdopted() {
 	})
 }
 
-// addSample adds a sample of the copied bytes, and drops those that are older than rateWindow. It also drops a sample
-// that lacks the bytes of an adopted move. Otherwise those bytes would seem to have arrived since that sample.
+// addSample adds a sample of the copied bytes, and drops the samples that are older than rateWindow.
 func (pr *progressReporter) addSample(latest sample) {
 	if pr.lastSampleIncomplete {
+		// Start over. An adopted move counts as 0 bytes until it is measured. If an earlier run has copied 50 GB,
+		// the jump from 0 to 50 GB would look like a huge rate.
 		pr.samples = nil
 	}
 	pr.lastSampleIncomplete = len(pr.adopted) > 0

@@ -59,8 +59,8 @@ func (q *queue) sort() {
 // which they should start. The chosen moves always stay in the front.
 func (q *queue) setAside(candidates, chosen []*move) {
 	const (
-		keptFirst       = 3000
-		keptLast        = 1000 // The last candidates are the smallest, which can start out of order.
+		keptFirst       = 3000 // This many of the first candidates stay in the front.
+		keptLast        = 1000 // So do the last ones. They are the smallest, and can start out of order.
 		keptPerReceiver = 20   // Each receiving broker keeps its first moves, so that it does not stay idle.
 	)
 	isChosen := lists.Set(chosen)

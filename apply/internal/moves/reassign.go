@@ -278,8 +278,10 @@ func (k *Reassign) Check(t *step.Task) step.Observation {
 	case p.InFlight() && t.Status == step.Submitted && !k.isEarlierRunning(m):
 		return step.Conflict("another tool is moving it to %v", p.Target())
 	case p.InFlight(), p.IsOn(t.Move.Before), k.isAtStartOrInterim(t, p):
+		// Either another move is in progress, and Gate deals with it. Or the partition is on replicas that this
+		// move can start from.
 		k.followEarlier(m, p)
-		return step.NotStarted // If another move is in progress, Gate waits for it.
+		return step.NotStarted
 	case t.Status == step.Submitted:
 		return step.NotStarted // A broker that is behind can show any earlier replicas.
 	case slices.Equal(t.Move.Before, t.Move.After): // The task only waits for a move to end.
@@ -300,6 +302,22 @@ func (k *Reassign) isAtStartOrInterim(t *step.Task, p *state.Partition) bool {
 // Ended records in the journal how ballast's moves have ended. Since the loop calls it in every round, it
 // also refreshes the disk claims and reports the progress of both kinds of move.
 func (k *Reassign) Ended(tasks []*step.Task) error {
+	k.reportAdopted()
+	arrived, lost := k.splitByOutcome(tasks)
+	k.reportEndOfOutage()
+	k.space.refresh()
+	k.meter.warnOfBacklogs()
+	if err := k.reportProgress(); err != nil {
+		return err
+	}
+	if err := k.session.RecordMoves(journal.KindEnded, arrived); err != nil {
+		return err
+	}
+	return k.session.RecordLost(lost)
+}
+
+// reportAdopted emits one event for the planned moves that Check has found already in progress.
+func (k *Reassign) reportAdopted() {
 	if partitions := step.PartitionsOf(k.adopted); len(partitions) > 0 {
 		k.adopted = nil
 		moving := english.Plural(len(partitions), "partition is already moving", "partitions are already moving")
@@ -309,13 +327,16 @@ func (k *Reassign) Ended(tasks []*step.Task) error {
 			Message:    moving + " as planned: " + phrase.List("%s", partitions),
 		})
 	}
-	var arrived, lost []plans.Move
-	for _, t := range tasks {
+}
+
+// splitByOutcome returns the journal's moves for the tasks that have ended. A move has arrived if it has completed a
+// task of this plan. Any other move counts as lost, even a successful move that is not in this plan.
+func (k *Reassign) splitByOutcome(ended []*step.Task) (arrived, lost []plans.Move) {
+	for _, t := range ended {
 		hasOwnRecord := startedByBallast(k.session, t) && !k.sharesRecord(k.byTask[t])
 		if !hasOwnRecord {
 			continue
 		}
-		// For the journal, a move is lost if it ends without completing a task of this plan.
 		isInPlan := t.Step != nil
 		if t.Status == step.Succeeded && isInPlan {
 			arrived = append(arrived, k.session.Recorded.Moves[t.Partition()])
@@ -323,9 +344,11 @@ func (k *Reassign) Ended(tasks []*step.Task) error {
 			lost = append(lost, k.session.Recorded.Moves[t.Partition()])
 		}
 	}
-	k.reportEndOfOutage()
-	k.space.refresh()
-	k.meter.warnOfBacklogs()
+	return arrived, lost
+}
+
+// reportProgress emits a progress event and writes the pace to the journal, each only if it is due.
+func (k *Reassign) reportProgress() error {
 	pace := k.pacer.pace()
 	// Kafka lists a killed broker as alive until its session expires. Until then, the broker only fails to answer.
 	needsSilentBroker := slices.ContainsFunc(k.pacer.neededBrokers(), k.meter.isUnresponsive)
@@ -334,13 +357,7 @@ func (k *Reassign) Ended(tasks []*step.Task) error {
 	}
 	k.progress.report(k.session, pace)
 	pace.Rate = k.progress.rate
-	if err := k.pacer.recordPace(pace); err != nil {
-		return err
-	}
-	if err := k.session.RecordMoves(journal.KindEnded, arrived); err != nil {
-		return err
-	}
-	return k.session.RecordLost(lost)
+	return k.pacer.recordPace(pace)
 }
 
 // Gate returns the blocker of the first gate that is closed for a move, or nil. It also sets the move's Turn.
@@ -369,12 +386,15 @@ func (k *Reassign) spaceGate(m *move) *event.Blocker {
 		// for the move again after each batch.
 		m.diskTurn = 0
 	}
-	// A move with a disk turn may need the space that a move still in the queue will free. So its gate stays open
-	// while moves change the free space of any broker, and not only of the broker that lacks the space.
+	// A move with a disk turn can depend on moves to any broker. For example, it needs space on broker 1. A queued
+	// move will free that space, but must first wait for the running moves to broker 2.
 	hasDiskTurn := m.diskTurn > 0
-	awaitsOthers := hasDiskTurn && k.window.isAdvancing()
-	if blocker == nil || awaitsOthers || k.window.willChangeSpace(blocker.Broker) {
+	awaitsItsTurn := hasDiskTurn && k.window.isAdvancing()
+	if blocker == nil {
 		return nil
+	}
+	if awaitsItsTurn || k.window.willChangeSpace(blocker.Broker) {
+		return nil // The space is missing now, but the moves in progress can change that.
 	}
 	return blocker
 }

@@ -30,7 +30,7 @@ type Slowdown struct {
 	// Repairs lists the moves that keep their rate, because their partitions refuse writes.
 	Repairs []state.TopicPartition `json:"repairs,omitempty"`
 	// Shared lists the moves that keep their rate, because a receiver also copies a repair, or has a replica that
-	// another tool throttles. Kafka has one rate per broker, so those would be slowed too.
+	// another tool throttles. Kafka has one rate per broker, so that repair or replica would be slowed too.
 	Shared []state.TopicPartition `json:"shared,omitempty"`
 	// Others lists the moves that are not in the journal. A pause leaves them alone.
 	Others []state.TopicPartition `json:"others,omitempty"`
@@ -166,7 +166,8 @@ func (w *slower) keep(wanted temporary.Wanted, tp state.TopicPartition) {
 	replicas := state.Union(slices.Clone(m.Before), m.After...)
 	replicas = state.Union(replicas, w.session.Recorded.Retargets[tp].Copies...)
 	wanted.Keep(ThrottleKeys(tp.Topic, replicas)...)
-	// The topic's lists may get a new value for other partitions. So add this partition's present entries to that value.
+	// All partitions of a topic share its two lists of throttled replicas. Slowing another partition rewrites a list
+	// with only the entries in wanted. So copy this partition's entries, such as "0:4", into wanted.
 	topic := w.job.Initial.Topic(tp.Topic)
 	for _, list := range []string{state.FollowerList, state.LeaderList} {
 		if topic == nil || w.session.Recorded.Setting(temporary.TopicKey(tp.Topic, list)) == nil {

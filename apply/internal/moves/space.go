@@ -133,9 +133,10 @@ func (g *spaceGuard) sizeOf(tp state.TopicPartition) int64 {
 	return size
 }
 
-// targets returns a log dir for each receiver of a move, and whether the move fits now. It returns a blocker if a
-// receiver lacks the space, or if its space is unknown. If the space exists, but is kept for other waiting copies, the
-// move does not fit and has no blocker.
+// targets returns a log dir for each receiver of a move. There are three outcomes:
+//   - The move fits, and can start now.
+//   - It does not fit and has no blocker. The space exists, but is kept for other waiting copies.
+//   - It does not fit and has a blocker. A receiver lacks the space, or ballast cannot tell whether it has enough.
 func (g *spaceGuard) targets(m *move) (targets []*disks.LogDir, fits bool, blocker *event.Blocker) {
 	if g.plannedUnchecked(m) {
 		return nil, true, nil // Kafka chooses the log dirs.
@@ -166,8 +167,8 @@ func (g *spaceGuard) targets(m *move) (targets []*disks.LogDir, fits bool, block
 }
 
 // plannedUnchecked reports whether a move can start without a check of disk space. It can if no broker
-// reports its log dirs, and the plan lacks the move's size too. Only such a plan has warned the user that
-// space is not checked.
+// reports its log dirs, and the plan lacks the move's size too. Only in that case has the plan warned the user
+// that space is not checked.
 func (g *spaceGuard) plannedUnchecked(m *move) bool {
 	return len(g.disks.Dirs) == 0 && g.job.Assignment(m.Partition()).Bytes == nil
 }
@@ -229,7 +230,7 @@ func (g *spaceGuard) findUnsafe(rate int64) (map[*move]string, error) {
 		if why == "" || g.disks.Claims[r].Dir.Offline {
 			continue
 		}
-		// If a move replaces a running move, it inherits the copies in progress. A cancel does not stop those.
+		// If a move replaces a running move, it inherits the copies in progress. A cancel does not stop them.
 		if slices.Contains(g.session.View.Inherited[r.TopicPartition], r.Broker) {
 			g.warnOfInherited(r, why)
 			continue
@@ -313,8 +314,8 @@ func (g *spaceGuard) whyCopyUnsafe(r disks.Replica, rate int64) string {
 	if c == nil {
 		return ""
 	}
-	// The claim is on the log dir in which the copy should end. Until redirect has moved it there, the copy grows in
-	// the log dir where Kafka has put it. That log dir needs space for the growth until the next check.
+	// Kafka may have put the copy into another log dir than the claimed one. Until redirect has moved the copy, that
+	// wrong log dir needs space for the bytes that arrive before the next check.
 	const secondsUntilNextCheck = int64(2 * sizesEvery / time.Second)
 	bytesPerSecond := cmp.Or(rate, schedule.Unthrottled)
 	growth := min(c.Left, bytesPerSecond*secondsUntilNextCheck)

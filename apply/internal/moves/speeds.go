@@ -89,7 +89,7 @@ func (s speedByBroker) add(copied map[int32]int64, took time.Duration) {
 
 // rates returns the bytes per second of each broker, or nil if none has copied. A broker without a measurement is
 // assumed to be as fast as the fastest one. A broker whose backlog did not shrink gets the slowest measured rate.
-// All rates are 0 until one broker has reduced its backlog over schedule.MeasuredAfter.
+// All rates are 0 until one broker has copied for at least schedule.MeasuredAfter, and has reduced its backlog.
 func (s speedByBroker) rates(brokers int) []int64 {
 	if len(s) == 0 {
 		return nil

@@ -11,9 +11,10 @@ import (
 	"ballast/state"
 )
 
-// stuckMoves has the planned repairs that can never start, because their partition has a stuck move. A stuck move has
-// made all its copies, but waits for a lost replica. It is not in the journal, so ballast does not replace it. Before
-// Kafka 4.3, a first stage (see stages.go) becomes a stuck move if its journal no longer exists.
+// A stuck move has made all its copies, but waits for a lost replica. It is not in the journal, so ballast does not
+// replace it. Before Kafka 4.3, a first stage (see stages.go) becomes a stuck move if its journal no longer exists.
+
+// stuckMoves has the planned repairs that can never start, because their partition has a stuck move.
 type stuckMoves struct {
 	// view is the view for which the other fields were computed.
 	view    *session.View

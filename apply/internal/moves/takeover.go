@@ -43,7 +43,7 @@ func isSameMove(planned, recorded *plans.Move) bool {
 }
 
 // followEarlier updates how a pending move replaces the earlier move of its partition, and which replicas it starts
-// from. Those depend on whether the earlier move finishes or is replaced, and they decide what is left to copy.
+// from. If the earlier move finishes, m starts from its target. If it is replaced, m starts from its origin.
 func (k *Reassign) followEarlier(m *move, p *state.Partition) {
 	m.replacement = k.replacementOf(m, p)
 	var sources []state.BrokerID
@@ -117,13 +117,13 @@ func (k *Reassign) retargetOf(m *move) journal.Retarget {
 	return journal.Retarget{TopicPartition: m.Partition(), Copies: p.Adding, Earlier: p.Target()}
 }
 
-// sharesRecord reports whether the journal's record of a finished move is still needed for the other move of its
-// partition. The journal has one record per partition, so a move and its replacement share it.
+// sharesRecord reports whether the journal's record must stay although the task of m has ended. The journal has one
+// record per partition, so an earlier move and its replacement share it.
 func (k *Reassign) sharesRecord(m *move) bool {
-	if m.later != nil {
+	if isEarlierMove := m.later != nil; isEarlierMove {
 		return k.hasTakenOverRecord(m.later)
 	}
-	return k.isEarlierRunning(m)
+	return k.isEarlierRunning(m) // A replacement can fail before it starts, and leave the earlier move running.
 }
 
 // hasTakenOverRecord reports whether ballast has submitted the replacement of a move. From then on, the record
@@ -179,8 +179,8 @@ func (k *Reassign) cancelEarlier(moves []*move) error {
 	var toCancel []plans.Move
 	for _, m := range moves {
 		byPartition[m.Partition()] = m
-		// Cancel sends a second request if Kafka's cancel leaves another replica order than Before. The planned move
-		// follows at once and sets its own order. So avoid that request, and give Before the order that Kafka leaves.
+		// Set Before to the replicas in the order in which Kafka leaves them. With any other order, Cancel would send a
+		// second request to restore it. That is not needed here, since the planned move sets its own order next.
 		p := k.session.View.Partition(m.Partition())
 		toCancel = append(toCancel, plans.Move{
 			Topic:     m.Topic,
@@ -193,8 +193,8 @@ func (k *Reassign) cancelEarlier(moves []*move) error {
 	if err != nil {
 		return err
 	}
-	// Save the replica order from the journal now, because Cancel removes that record. A demotion may have changed the
-	// order there. If the planned move is cancelled later, the partition returns to this order.
+	// If the planned move is cancelled later, the partition must return to the replica order in the journal, which
+	// includes any demotion. Cancel removes the journal's record, so save that order first.
 	for _, tp := range lists.Map(safe, plans.Move.Key) {
 		byPartition[tp].sources = k.originOf(tp)
 	}

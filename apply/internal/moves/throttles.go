@@ -264,6 +264,7 @@ func (t *throttles) gate(m *move) *event.Blocker {
 // its rate until its last copy has ended.
 func (t *throttles) temporary(wanted temporary.Wanted) {
 	values := t.choose()
+	t.repeatAwaitedRates(values)
 	// Collect the brokers that must confirm each setting. The values are added to wanted after this loop.
 	uses := rateUses{}
 	for _, m := range t.queue.front {
@@ -271,10 +272,6 @@ func (t *throttles) temporary(wanted temporary.Wanted) {
 		for key, brokers := range t.settingsOf(m) {
 			if _, isRate := key.Broker(); isRate {
 				uses.add(key, t.keepsRate(m))
-				needsSteadyRate := waitsToStart && t.mustHoldRate(m, key, brokers)
-				if needsSteadyRate && !isCut(t.asked[key], values[key]) {
-					values[key] = t.asked[key] // Repeat the last round's rate, so that the brokers can confirm it.
-				}
 			}
 			wanted[key] = temporary.Want{
 				Brokers: state.Union(wanted[key].Brokers, brokers...),
@@ -318,8 +315,24 @@ func (t *throttles) isCopyingUnlisted(m *move) bool {
 	return m.Status != step.Pending && t.listed[m] == nil && t.copyOf(m) != nil
 }
 
-// mustHoldRate reports whether a rate must keep its last requested value, so that a pending move can start.
-func (t *throttles) mustHoldRate(m *move, key temporary.Key, brokers []state.BrokerID) bool {
+// repeatAwaitedRates gives brokers time to confirm the rates that pending moves wait for. In values, it replaces each
+// of these rates with the last round's rate, unless the new rate is a cut (see isCut).
+func (t *throttles) repeatAwaitedRates(values map[temporary.Key]string) {
+	for _, m := range t.queue.front {
+		if m.Status != step.Pending {
+			continue
+		}
+		for key, brokers := range t.settingsOf(m) {
+			_, isRate := key.Broker()
+			if isRate && t.needsSteadyRate(m, key, brokers) && !isCut(t.asked[key], values[key]) {
+				values[key] = t.asked[key]
+			}
+		}
+	}
+}
+
+// needsSteadyRate reports whether a pending move can start only if a rate keeps its last requested value.
+func (t *throttles) needsSteadyRate(m *move, key temporary.Key, brokers []state.BrokerID) bool {
 	if t.isUnconfirmed(key, t.asked[key], brokers...) {
 		return true
 	}

@@ -62,7 +62,7 @@ func (w *window) refresh() {
 
 // countsTowardLimits reports whether a move takes up one of the places for concurrent moves.
 func (w *window) countsTowardLimits(m *move) bool {
-	// A move of an earlier run gives way if it is being replaced, or is outside -target.
+	// A move of an earlier run does not count if it is being replaced, or is outside -target. See givesWay.
 	if !m.inFlight(w.session.View) || m.givesWay() {
 		return false
 	}
@@ -94,7 +94,7 @@ func (w *window) choose(candidates []*move) []*move {
 	w.refresh()
 	s := w.schedule
 	s.LeaderChanges = w.leaderChanges.Left(w.session.View.At)
-	s.Seconds = w.session.TimeLeft().Seconds() // It is 0 only without -max-duration, not after the deadline.
+	s.Seconds = w.session.TimeLeft().Seconds() // With -max-duration, it stays above 0 even after the deadline.
 	hasDeadline := s.Seconds > 0
 	if hasDeadline {
 		// Among equally urgent moves, those that may miss the deadline come last.

@@ -51,8 +51,9 @@ func confirmedTopics(s *Session, topics []string) map[string]bool {
 // contradictsISRs reports whether a broker's answer about a topic contradicts the view. It does so if a
 // partition has an ISR that is neither full nor the same as in the view.
 //
-// Even a larger ISR can contradict the view. Take the replicas [1 2 3], and a min ISR of 2. With the ISR [1], the
-// partition refuses writes anyway, so a gate may let a task pass. With [1 2], that task could stop the producers.
+// Even a larger ISR can contradict the view. Take the replicas [1 2 3], a min ISR of 2, and a task that raises the min
+// ISR to 3. The view shows the ISR [1]. Writes seem to fail already, so a gate may let the task pass. But the answer
+// shows the ISR [1 2]. Writes do work, and the task would stop them.
 //
 // A different topic id or number of partitions is also a contradiction, because the gates have not checked
 // partitions that the view lacks.

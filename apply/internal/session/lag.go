@@ -118,7 +118,8 @@ func (s *Session) markEndingMoves(previous *View) {
 		if p == nil || p.InFlight() {
 			continue
 		}
-		if looksRunning := len(m.added) > 0 && m.hasOldAndNewReplicasIn(p); !looksRunning {
+		looksRunning := len(m.added) > 0 && m.hasOldAndNewReplicasIn(p)
+		if !looksRunning {
 			continue
 		}
 		if len(m.removed) == 0 && state.CountWithout(m.added, p.ISR) == 0 {
@@ -146,9 +147,9 @@ func (s *Session) markEndingMoves(previous *View) {
 func (s *Session) MayUndoMove(tp state.TopicPartition, replicas []state.BrokerID) bool {
 	p := s.View.Partition(tp)
 	if p == nil || p.InFlight() {
-		// If the controller lists the move, the view is up to date, and the request need not wait. It must wait if the
-		// move is in Ending: that move is over, and only a broker that is behind still shows it.
-		return s.View.Ending[tp]
+		// A move that the controller lists is up to date, so only a move that has already ended is a reason to wait.
+		showsEndedMoveAsRunning := s.View.Ending[tp]
+		return showsEndedMoveAsRunning
 	}
 	placed := s.Recorded.Placements[tp] // This is where ballast has last put the partition.
 	// If neither the controller nor a broker shows a move that got no answer, its request was most likely lost. That

@@ -61,8 +61,8 @@ func (s *Session) lockAndRead(take func(context.Context, journal.Holder) error, 
 	return nil
 }
 
-// waitForLock calls take until it succeeds or LockTimeout has passed. It warns
-// once about each holder that it waits for. The warning is a format for the journal's name and the holder.
+// waitForLock calls take until it succeeds or LockTimeout has passed. It warns once about each holder that it waits
+// for. The argument warning is a format string with two verbs: the journal's name, and then the holder.
 func (s *Session) waitForLock(take func(context.Context, journal.Holder) error, warning string) error {
 	defer waits.Begin(s.Ctx, "the lock of "+s.Journal.Name())()
 	var reported journal.Holder

@@ -59,7 +59,8 @@ func NewPoller(v *View, p *plans.Plan, foresee func() time.Duration) *Poller {
 	if foresee != nil {
 		poll.firstJump = config.Seconds(p.Estimate.Seconds).Duration() / jumpsPerRehearsal
 		poll.longestJump = p.Apply.StallTimeout.Duration() / 4
-		// If one round reads 1 % of partitionsPerRehearsal, then it must cover 1 % of the estimated duration.
+		// Space the rounds so that together they read at most partitionsPerRehearsal partitions. For example, if one
+		// round reads 1 % of that limit, then it must cover 1 % of the estimated duration.
 		sharePerRound := float64(partitions) / partitionsPerRehearsal
 		timePerRound := config.Seconds(sharePerRound * float64(p.Estimate.Seconds)).Duration()
 		poll.Interval = max(poll.Interval, timePerRound)
@@ -127,11 +128,12 @@ func (p *Poller) Hurry(wait time.Duration, wroteSettings bool, untilElections ti
 // lower bound of a period or a timeout.
 func (p *Poller) Rounds(n int) time.Duration { return time.Duration(n) * p.Interval }
 
-// CopiesEvery returns the time between two readings of the copies, with the argument as its minimum. A real run reads
-// them at most in every second round. A rehearsal's rounds can be minutes apart, so it can read them in every round.
-// With older readings, brokers that have nearly finished would still look busy.
+// CopiesEvery returns how long to wait between two measurements of the copies' progress. The argument is the minimum.
+// A real run measures at most in every second round.
 func (p *Poller) CopiesEvery(least time.Duration) time.Duration {
 	if p.isRehearsal() {
+		// A rehearsal's rounds can be minutes apart. With an old measurement, a broker that has nearly finished would
+		// still look busy. So wait for less than one round, which lets every round measure.
 		return max(least, p.Interval/2)
 	}
 	return max(least, p.Rounds(2))

@@ -20,9 +20,9 @@ type View struct {
 	// Unconfirmed marks the topics that are missing from the metadata, but whose deletion no broker has
 	// confirmed. The view shows them as they were last seen.
 	Unconfirmed map[string]bool
-	// Inherited is about moves that have replaced a running move. It has the new replicas that they took over from
-	// that move. Kafka no longer lists these replicas as being added, but the view does. So they keep their
-	// throttle and disk space, and gates do not count them as out of sync. See plans.RunningMove.Inherited.
+	// Inherited has the new replicas that a move has taken over from the running move that it replaced. Kafka no
+	// longer lists these replicas as being added, but the view does. So they keep their throttle and disk space, and
+	// gates do not count them as out of sync. See plans.RunningMove.Inherited.
 	Inherited map[state.TopicPartition][]state.BrokerID
 	// Ending marks the partitions whose moves have ended, although the metadata does not show that yet. The view
 	// shows these moves as in progress. Whether they have finished or were cancelled is unknown.

@@ -71,9 +71,11 @@ func (s *Settings) resendUnlessRemoved(v *wantedValue, record *temporary.Setting
 		return
 	}
 	now := s.session.Clock.Now()
-	// A broker never goes back to older metadata. So if one of them has shown ballast's value before, it was removed.
-	// But ballast may have done that itself: after set, restore and set again, a late broker still shows the restore.
+	// A broker never goes back to older metadata. So if a broker has shown ballast's value and now shows the prior value,
+	// then ballast's value was removed.
 	hadShownValue := state.Overlap(v.reading.Brokers, v.everShownBy)
+	// The removal can be ballast's own. Say ballast sets a throttle, restores the prior value, and sets the throttle
+	// again. A broker that is behind shows all three writes in turn, and may only have reached the second.
 	mayShowOwnRestore := now.Before(v.restoreShowsBy)
 	isCertainlyRemoved := hadShownValue && !mayShowOwnRestore
 	if !isCertainlyRemoved {

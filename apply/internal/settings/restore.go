@@ -129,7 +129,7 @@ func (s *Settings) ReleaseAll(wanted temporary.Wanted) error {
 // removed. The view can miss a return if it comes from a broker that has lost contact with the controller.
 // A broker has returned if fresh metadata shows it as alive, and it also answers a request itself.
 func (s *Settings) markReturnedBrokers() {
-	down := map[state.BrokerID]temporary.Key{} // Each broker has one of its throttles, to ask it about.
+	down := map[state.BrokerID]temporary.Key{} // For each broker, this has one throttle to ask the broker about.
 	for key, record := range s.session.Recorded.Settings {
 		if id, _ := key.Broker(); !s.reachable(record) {
 			down[id] = key

@@ -536,9 +536,10 @@ func (s *Settings) noteWritten(value temporary.Setting, answer error) {
 // a broker's rate, or if copies could run unthrottled.
 func (s *Settings) blockMovesThatNeed(value temporary.Setting, rejection error) error {
 	v := s.inUse[value.Key]
-	// Blocking new moves is enough only if no copy runs unthrottled. So the rejected value must be for a move that
-	// has not started, or an earlier value must still be in place.
-	copiesStayThrottled := !v.lost && (v.Awaited || v.attempt.Confirmed)
+	// Blocking new moves is enough only if no copy runs unthrottled.
+	isForPendingMove := v.Awaited
+	hasConfirmedEarlierValue := v.attempt.Confirmed
+	copiesStayThrottled := !v.lost && (isForPendingMove || hasConfirmedEarlierValue)
 	switch {
 	case value.IsMinISR():
 		v.giveUp("Kafka refuses to lower %s, so a copy would stop its producers: %v", value.Key, rejection)

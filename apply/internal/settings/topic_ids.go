@@ -36,9 +36,10 @@ func (s *Settings) recordOf(key temporary.Key) *temporary.Setting {
 	return nil
 }
 
-// withoutRecreated removes the decisions for topics that other brokers show with a new id. A recreated
-// topic lacks ballast's values, which looks as if somebody had removed them. The view can be too old to
-// show the new id, so two brokers are asked before such values are put back.
+// withoutRecreated keeps ballast from writing a deleted topic's settings to a new topic of the same name. The new
+// topic lacks ballast's values, which looks as if somebody had removed them. The view can be too old to show the new
+// id. So if somebody seems to have changed a topic's setting, this method asks two brokers for the topic's id. If
+// either shows a different id, it removes all decisions for that topic.
 func (s *Settings) withoutRecreated(decisions []decision) []decision {
 	changedByOthers := lists.Filter(decisions, func(d decision) bool {
 		isLiveTopic := s.topicOf(d.key) != nil

@@ -129,7 +129,8 @@ type Info struct {
 	// DoneEvent is the kind of event that announces a success. It defaults to event.StepDone.
 	DoneEvent event.Kind
 	// WhyReverted is the failure message for a task that was undone: a broker has shown its effect, and no longer does.
-	// The loop can notice that only if the kind is a Placer, returns Answers, or sets BypassesMetadata.
+	// To tell an undone write from stale metadata, the loop needs the answers of single brokers. It gets them if the
+	// kind is a Placer, or if Check returns Answers. With BypassesMetadata, it needs none.
 	WhyReverted string
 
 	// AlreadyErr is the error with which Kafka answers if the request was carried out before, for example

@@ -36,8 +36,8 @@ func (a *Answers) Observation(t *Task) Observation {
 // Late is the observation for a submitted task whose write the brokers do not show yet.
 var Late = Observation{Stage: StageLate}
 
-// LateOr is like Late, for a write that can also be missing for another reason than lag. It formats that reason like
-// fmt.Sprintf. The user sees the reason if the brokers never show the write.
+// LateOr is like Late, but also names a second possible reason why the write is missing, besides lag. The user sees
+// that reason if the brokers never show the write. It is formatted like fmt.Sprintf.
 func LateOr(why string, args ...any) Observation {
 	return Observation{Stage: StageLate, Why: fmt.Sprintf(why, args...)}
 }
