@@ -53,8 +53,9 @@ func Apply(ctx context.Context, o Options, request ApplyRequest) (Applied, error
 	case a.Unapplied != nil, a.Unrecorded != nil:
 		a.Exit = apply.ExitStopped
 	case isUnfinishedMerge:
-		// Unapplied is nil, so earlier jobs have already reported every change that is left. Those changes must not
-		// fail this job too.
+		// An unfinished merge normally sets Unapplied, and fails in the case above. The exception is a run that has
+		// only postponed changes, all of which an earlier CI job has already reported. That run succeeds, so that a
+		// waiting change does not fail every later job. See mergeRun.unappliedError.
 		a.Exit = apply.ExitDone
 	default:
 		a.Exit = a.Result.Exit
@@ -71,8 +72,7 @@ type applyRun struct {
 	request ApplyRequest
 	// rehearsal is nil if the run changes a live cluster.
 	rehearsal *rehearsal
-	// checkedCommit is the last applied commit that checkCheckout has already looked for, or "". It prevents a second
-	// check of the same commit.
+	// checkedCommit keeps checkCheckout from checking the same commit twice. It is the commit of the latest check, or "".
 	checkedCommit string
 	// cursorsAtResume has the cursors from before the first write of a resumed run, by name. A cursor records the
 	// last applied commit and the merged changes that are still pending.

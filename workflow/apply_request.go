@@ -136,7 +136,8 @@ func (q ApplyRequest) checkChanged(o Options) error {
 	return nil
 }
 
-// repairFlags returns the flags of this apply to pass on to a suggested command that repairs dead brokers.
+// repairFlags returns the flags of this run that a suggested repair command should repeat. That command is
+// `ballast apply -local-journal`, which is suggested when the journal's brokers are down.
 func (q ApplyRequest) repairFlags(o Options) (flags []string) {
 	if q.MaxDuration > 0 {
 		flags = append(flags, "-max-duration", q.MaxDuration.String())

@@ -29,7 +29,7 @@ func Check(ctx context.Context, o Options, asked check.Options, wait time.Durati
 		return nil, diag.Fail("-wait and -snapshot cannot be used together",
 			"A snapshot does not change. Leave out one of the two flags.")
 	}
-	snap, err := ws.readWithUsers(ctx)
+	snap, err := ws.readFullState(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -60,7 +60,8 @@ func (ws *workspace) checkLive(ctx context.Context, o check.Options, wait time.D
 		failure, isTemporary := failureOfCheck(r, err)
 		passedTwice := passed && previousPassed
 		failedPermanently := !passed && !isTemporary
-		// A quick check never decides the result, so a full one follows it even after the deadline.
+		// A quick check reads too little to decide the result (see liveCheck). So a full check follows it, even after
+		// the deadline.
 		timedOut := !c.wasQuick && time.Until(deadline) <= 0
 		if passedTwice || failedPermanently || timedOut {
 			if err == nil {
@@ -108,7 +109,8 @@ type liveCheck struct {
 	// unhealthy is the snapshot that has failed the last full check. It is nil if that check has passed, or could not
 	// read the cluster.
 	unhealthy *state.Snapshot
-	// fullFailures counts the full checks that have failed in a row, without a quick one failing in between.
+	// fullFailures counts the full checks that have failed in a row. It is reset when a full check passes, or when
+	// a quick check sees the failure.
 	fullFailures int
 	// wasQuick means that the last report is from a quick check.
 	wasQuick bool

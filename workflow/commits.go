@@ -101,19 +101,20 @@ func (ws *workspace) cursorIn(ctx context.Context, recorded *journal.State) jour
 	if name != "" || len(cursors) == 0 {
 		return c
 	}
+	// No cursor has this label, but the cluster block may have been renamed. A directory has only one block per Kafka
+	// cluster. So a cursor of the same directory and repository belongs to this block, whatever its label.
 	checkout, openErr := git.Open(ctx, ws.Options.Dir)
 	if errors.Is(openErr, git.ErrNoRepository) {
 		return c
 	}
+	// After any other error, git.Open still returns a checkout with a valid Dir.
 	defer checkout.Close()
-	// No cursor has this label, but the cluster block may have been renamed. A directory has only one block per Kafka
-	// cluster. So a cursor of the same directory and repository belongs to this block, whatever its label.
 	ofDirectory := lists.Filter(slices.Collect(maps.Values(cursors)), func(c journal.Cursor) bool {
 		if c.Dir != checkout.Dir {
 			return false
 		}
-		// If git fails or the checkout is too shallow, the cursor can be ours. Dropping it would skip the checks that
-		// report the problem.
+		// If git fails or the clone is too shallow, the cursor's repository is unknown. Keep the cursor, so that the
+		// caller's checks run and report the problem with git.
 		if openErr != nil {
 			return true
 		}
@@ -167,10 +168,14 @@ func (m *mergeRun) chooseCursor(
 		return name, c, nil
 	}
 	// The label's cursor names another directory. It is the right cursor only if the configuration has moved from there.
-	if moved, err := h.HasMoved(ctx, c.Commit, c.Dir); moved || err != nil {
+	moved, err := h.HasMoved(ctx, c.Commit, c.Dir)
+	if err != nil {
 		return name, c, err
 	}
-	return "", c, m.labelIsTaken("the directory "+phrase.Quote(c.Dir), "")
+	if !moved {
+		return "", c, m.labelIsTaken("the directory "+phrase.Quote(c.Dir), "")
+	}
+	return name, c, nil
 }
 
 // renamedCursor returns the cursor of the cluster's previous label. The name is "" if the cluster block was
@@ -188,20 +193,25 @@ func renamedCursor(
 			continue
 		}
 		label, found, err := h.EarlierLabel(ctx, c.Commit, c.Dir)
-		if err != nil || (found && label == c.Cluster) {
+		if err != nil {
 			return name, c, err
+		}
+		if found && label == c.Cluster {
+			return name, c, nil
 		}
 	}
 	return "", journal.Cursor{}, nil
 }
 
-func (m *mergeRun) labelIsTaken(by, sinceNote string) error {
+// labelIsTaken returns the error for a label whose cursor belongs to another configuration. owner describes that
+// configuration, such as `the directory "prod"`. sinceNote is a line that says why -since was refused, or "".
+func (m *mergeRun) labelIsTaken(owner, sinceNote string) error {
 	return diag.Fail("Another configuration has the label "+phrase.Quote(m.ws.Loaded.Desired.Cluster.Name),
 		"%sOn this Kafka cluster, that label belongs to %s. Nothing was applied. "+
 			"If this is a rerun of an old job, you can ignore this error.\n"+
 			"If the directory has moved here, commit it exactly as it was applied last, and run this job again.\n"+
 			"Otherwise, give this cluster block another label. Then pass the last commit that was applied:\n  %s",
-		sinceNote, by, m.suggestSince("COMMIT"))
+		sinceNote, owner, m.suggestSince("COMMIT"))
 }
 
 // adviseFreshStart returns the second half of a sentence that advises starting again from the head.
@@ -216,24 +226,33 @@ func (m *mergeRun) suggestSince(commit string) string {
 // commitBeforeCluster returns the head's first parent, and reports whether the head adds the cluster block.
 // No job can have run before such a merge, so the parent is the right place to start. It fails if git does.
 //
-// It reports false in case of doubt. If a renamed or moved block passed for a new one, the removals in its merge
-// would never be applied.
+// It reports false in case of doubt. If a renamed or moved block were mistaken for a new one, the removals in its
+// merge would never be applied.
 func commitBeforeCluster(ctx context.Context, h *git.History) (parent string, addsCluster bool, err error) {
-	// There is no parent in a shallow clone, or for a repository's first commit, which nobody has reviewed.
 	parent, err = h.Parent(ctx)
-	if err != nil || parent == "" {
+	if err != nil {
 		return "", false, err
+	}
+	if parent == "" {
+		// The clone is shallow, or the head is the repository's first commit, which no pull request has added.
+		return "", false, nil
 	}
 	dir, err := h.Find(ctx, parent, "")
 	if mayHaveMoved := errors.Is(err, merge.ErrUnusableCommit); mayHaveMoved {
 		return "", false, nil
 	}
-	if err != nil || dir != h.Dir {
+	if err != nil {
 		return "", false, err
 	}
+	if hasMoved := dir != h.Dir; hasMoved {
+		return "", false, nil
+	}
 	before, err := h.Read(ctx, parent, h.Dir, config.Part{})
-	if err != nil || len(merge.SharedErrors(before.Loaded)) > 0 {
+	if err != nil {
 		return "", false, err
+	}
+	if len(merge.SharedErrors(before.Loaded)) > 0 {
+		return "", false, nil // The errors could hide a cluster block of the parent.
 	}
 	label := h.Latest.Desired.Cluster.Name
 	isNewLabel := label != "" && !slices.Contains(before.Clusters, label)
@@ -294,8 +313,10 @@ func (m *mergeRun) readStart(ctx context.Context) (v *merge.Version, err error) 
 		return nil, merge.Unusable("the configuration of commit %.12s has errors: %s (%s)",
 			commit, first.Summary, place)
 	}
-	// If the start commit lacks this cluster, every declaration counts as a change. That sets up a new or rebuilt
-	// cluster. The first job may always start there. A later job needs -since, and a commit that declares other clusters.
+	// Compared with a commit that lacks this cluster, every declaration is a change, so the job would apply the whole
+	// configuration. That is meant for a new or rebuilt cluster, and is allowed in only two cases:
+	//   - This is the first job for the cluster block.
+	//   - The commit comes from -since, and declares other clusters.
 	isFirstJob := m.cursor.Commit == ""
 	declaresAnyCluster := len(v.Clusters) > 0
 	mayLackCluster := isFirstJob || (m.options.Since != "" && declaresAnyCluster)

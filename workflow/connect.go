@@ -46,7 +46,8 @@ func checkIdentity(f ConnectFlags, d *config.Desired, bootstrap []string, found 
 			"The brokers at %s report the cluster id %q. Nothing was written. Check -cluster and the addresses.",
 			brokers, found)
 	}
-	if !f.Writes || f.Embedded {
+	writesToRealCluster := f.Writes && !f.Embedded
+	if !writesToRealCluster {
 		return nil
 	}
 	// The block must lack a cluster_id: a matching one has returned above, and kafka.Dial has refused a wrong one.

@@ -9,7 +9,7 @@ import (
 	"ballast/state"
 )
 
-// This file ends commands on a cluster without a controller. Its brokers still answer, but from metadata that no
+// This file makes commands fail if the cluster has no controller. The brokers still answer, but from metadata that no
 // longer changes, so a plan or a drift report would be a false all-clear.
 
 // A command waits this long for the controller. A run that has begun waits up to gate_timeout instead.

@@ -61,7 +61,7 @@ func Drift(ctx context.Context, o Options) (r *drift.Report, compared bool) {
 }
 
 // openChanges returns the merged changes within scope that are not applied yet. It returns none if the journal
-// was not read. If git cannot confirm them, it returns those of the journal, and the reason as an error.
+// was not read. If git cannot confirm them, it returns the changes as the journal records them, and git's error.
 func openChanges(ctx context.Context, ws *workspace, seen observation, scope plans.Scope) ([]merge.Open, error) {
 	snap := seen.snapshot
 	var cursor journal.Cursor

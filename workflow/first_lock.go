@@ -39,8 +39,11 @@ func (r *applyRun) includeOffsetsTopic(ctx context.Context, before *state.Snapsh
 		return ReadError(ctx, err)
 	}
 	created := now.Topic(offsetsTopic)
+	if created == nil {
+		return nil
+	}
 	hasGotReplicas := func(b plans.Broker) bool { return b.Drains && created.HasReplicasOn(b.ID) }
-	if created == nil || !slices.ContainsFunc(r.Plan.Brokers, hasGotReplicas) {
+	if !slices.ContainsFunc(r.Plan.Brokers, hasGotReplicas) {
 		return nil
 	}
 	r.ws.Options.Reporter.Notice(fmt.Sprintf("Kafka has created topic %q for the journal's lock.", offsetsTopic))

@@ -150,11 +150,13 @@ func writeFiles(dir string, changed []importer.File, written func(path string)) 
 	return nil
 }
 
-// loadForImport loads the configuration, and reports whether the import must add a cluster block. For a new
-// cluster, ws.Loaded gets only the cluster labels. So the new cluster never receives the settings and secrets
-// of other clusters.
+// loadForImport loads the configuration, and reports whether the import must add a cluster block. A block is added
+// if -cluster gives a new label, or if this is the directory's first import from a live cluster.
+//
+// For a new cluster, ws.Loaded gets only the cluster labels. So the new cluster never receives the settings and
+// secrets of other clusters.
 func (ws *workspace) loadForImport(update bool) (isNew bool, err error) {
-	dir, name := ws.Options.Dir, ws.Options.Config.Cluster
+	dir, label := ws.Options.Dir, ws.Options.Config.Cluster
 	if err := refuseTeamFolder(dir); err != nil {
 		return false, err
 	}
@@ -168,44 +170,35 @@ func (ws *workspace) loadForImport(update bool) (isNew bool, err error) {
 	}
 	ws.setLoaded(config.Empty())
 	labels := config.ClusterNames(dir)
-	isDeclared := slices.Contains(labels, name)
-	omitsLabel := name == "" && len(labels) > 0
+	usesExistingBlock := slices.Contains(labels, label) || (label == "" && len(labels) > 0)
 	switch {
-	case update, isDeclared, omitsLabel:
+	case update, usesExistingBlock:
 		return false, ws.loadValid()
 	case len(labels) > 0 && !flagsGiveSource:
-		return false, diag.Fail("Unknown cluster "+strconv.Quote(name), "%sTo add this cluster, pass its address: %s",
-			phrase.DidYouMeanAs("%q", name, labels), ws.Suggest("import", "-bootstrap", "HOST:PORT"))
+		return false, diag.Fail("Unknown cluster "+strconv.Quote(label), "%sTo add this cluster, pass its address: %s",
+			phrase.DidYouMeanAs("%q", label, labels), ws.Suggest("import", "-bootstrap", "HOST:PORT"))
 	case len(labels) == 0 && hasFiles: // The files have no cluster block.
 		if err := ws.loadValidWithoutLabel(); err != nil {
 			return false, err
 		}
-		if declaresSomething(ws.Loaded.Desired) {
-			// Without -cluster, this is no error: the import extends the files, and adds no cluster block.
-			return false, refuseLabelWithoutBlock(name)
+		describesCluster := declaresSomething(ws.Loaded.Desired)
+		if describesCluster && label != "" {
+			// The label could mean the cluster that the files describe, or a new one.
+			return false, diag.Fail("The configuration does not say which cluster it is for",
+				"No file was changed. Add a block for the cluster that the files describe, and import again: "+
+					`cluster "NAME" { … }`)
 		}
-		if !flagsGiveSource {
-			return false, nil
+		if describesCluster || !flagsGiveSource {
+			return false, nil // The import extends the files, and adds no cluster block.
 		}
 	}
-	if name == "" && ws.Options.Snapshot != "" {
+	if label == "" && ws.Options.Snapshot != "" {
 		// A snapshot has no addresses to write into a cluster block.
 		return false, nil
 	}
 	ws.setLoaded(config.Empty())
-	ws.Loaded.Desired.Cluster.Name, ws.Loaded.Desired.Clusters = name, labels
+	ws.Loaded.Desired.Cluster.Name, ws.Loaded.Desired.Clusters = label, labels
 	return true, nil
-}
-
-// refuseLabelWithoutBlock returns an error if -cluster gives a label. It is for files that describe a cluster but
-// have no cluster block: the label could mean that cluster or a new one.
-func refuseLabelWithoutBlock(label string) error {
-	if label == "" {
-		return nil
-	}
-	return diag.Fail("The configuration does not say which cluster it is for",
-		"No file was changed. Add a block for the cluster that the files describe, and import again: "+
-			`cluster "NAME" { … }`)
 }
 
 // loadValidWithoutLabel is loadValid for files without a cluster block. It ignores the label from -cluster: no block

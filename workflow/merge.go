@@ -93,11 +93,11 @@ type mergeRun struct {
 	ws      *workspace
 	options mergeOptions
 	history *git.History
-	// name is the name of the cursor in the journal.
-	name     string
-	cursor   journal.Cursor
-	skipped  merge.Skipped
-	decision *merge.Decision
+	// cursorName is the name of the cursor in the journal.
+	cursorName string
+	cursor     journal.Cursor
+	skipped    merge.Skipped
+	decision   *merge.Decision
 	// live is the cluster as it was read under the lock.
 	live *state.Snapshot
 	// isIdle means that the run has nothing to do. It then reads only the metadata.
@@ -191,7 +191,7 @@ func (m *mergeRun) metadataIfIdle(ctx context.Context, base merge.Versions) *sta
 	return meta
 }
 
-// lockCursor takes the journal's lock, and sets m.cursor and m.name.
+// lockCursor takes the journal's lock, and sets m.cursor and m.cursorName.
 func (m *mergeRun) lockCursor(ctx context.Context) error {
 	recorded, err := m.options.Lock(ctx, m.history.Head)
 	if errors.As(err, new(*journal.DamagedError)) {
@@ -199,7 +199,7 @@ func (m *mergeRun) lockCursor(ctx context.Context) error {
 	} else if err != nil {
 		return err
 	}
-	if m.name, m.cursor, err = m.chooseCursor(ctx, recorded.Cursors()); err != nil {
+	if m.cursorName, m.cursor, err = m.chooseCursor(ctx, recorded.Cursors()); err != nil {
 		return err
 	}
 	if m.cursor.FirstCommit == "" {
@@ -292,7 +292,7 @@ func (m *mergeRun) saveCursor(ctx context.Context) error {
 	if ctx.Err() != nil {
 		return diag.Interrupted()
 	}
-	return m.ws.saveCursor(context.WithoutCancel(ctx), m.name, m.decision.Cursor)
+	return m.ws.saveCursor(context.WithoutCancel(ctx), m.cursorName, m.decision.Cursor)
 }
 
 func (ws *workspace) saveCursor(ctx context.Context, name string, c journal.Cursor) error {
@@ -313,7 +313,7 @@ func (m *mergeRun) recordResult(ctx context.Context, result apply.Result, refusa
 	if err != nil {
 		return diag.Fail("Cannot read the journal", "%v", err)
 	}
-	cursor := recorded.Cursors()[m.name]
+	cursor := recorded.Cursors()[m.cursorName]
 	switch {
 	case refusal != nil:
 		cursor = merge.Stopped(cursor, diag.FromError(refusal, "").Summary)
@@ -325,11 +325,11 @@ func (m *mergeRun) recordResult(ctx context.Context, result apply.Result, refusa
 	default:
 		cursor = merge.Stopped(cursor, "its run has stopped: "+result.Reason, result.Failed...)
 	}
-	return m.ws.saveCursor(ctx, m.name, cursor)
+	return m.ws.saveCursor(ctx, m.cursorName, cursor)
 }
 
-// recordResumedMerge updates the open changes if `apply -resume` has finished the plan of a merge. Otherwise the next
-// job would repeat a move that somebody has undone.
+// recordResumedMerge updates the open changes if `apply -resume` has finished the plan of a merge. Without the
+// update, a move that somebody has undone would stay pending, and the next job would repeat it.
 func (r *applyRun) recordResumedMerge(ctx context.Context, result apply.Result) error {
 	if !result.Finished || result.JournalLost {
 		return nil
@@ -346,7 +346,7 @@ func (r *applyRun) recordResumedMerge(ctx context.Context, result apply.Result) 
 // unappliedError returns an error that lists the changes of this merge that were not applied, or nil if the
 // run is complete.
 func (m *mergeRun) unappliedError(result apply.Result) error {
-	own := m.Notes.Own() // Any such note fails the run.
+	own := m.Notes.Own() // A note about one of this run's own changes fails the run.
 	if len(own) == 0 && (result.Finished || m.isPostponementReported) {
 		return nil
 	}

@@ -29,7 +29,7 @@ type observation struct {
 	live *state.Snapshot
 	// client is nil if the snapshot comes from a file.
 	client *kafka.Client
-	// facts reads what findings need beyond the snapshot, such as rates and groups. If it is nil, nothing more is read.
+	// facts reads extra data for the findings, such as traffic rates and groups. If it is nil, nothing more is read.
 	facts *factReader
 	// lacksJournal is true if apply would first create the topic of the journal.
 	lacksJournal bool

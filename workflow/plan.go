@@ -82,7 +82,7 @@ func (planned Planned) Explain(topic string, partition int32) (*planner.Explanat
 	if err != nil {
 		return nil, err
 	}
-	// If the plan has left out the topic's team, add that team's errors. planner.Explain has not seen them.
+	// If the plan has left out the topic's team, add that team's errors, which planner.Explain has not seen.
 	team := plans.TeamAddress(planned.desired.TeamOf(topic))
 	leavesOutTeam := func(d diag.Diagnostic) bool { return d.LeftOut == string(team) }
 	e.Failed = append(e.Failed, lists.Filter(planned.Plan.Diagnostics, leavesOutTeam)...)
@@ -114,9 +114,11 @@ func unreadablePlan(options planner.Options, err error) *plans.Plan {
 	return planner.Errored(options, []diag.Diagnostic{diag.FromError(err, "cluster_unreadable")})
 }
 
-// plan calls the planner with the observed state. If the plan's findings need ACLs, rates or groups, it reads them and
-// plans again. It lets the brokers validate the result. If they would refuse some changes, it plans again, and the
-// new plan reports the refusals as errors.
+// plan calls the planner with the observed state, and lets the brokers validate the plan. It plans again each time
+// it learns something new:
+//  1. The findings need ACLs, rates or groups, which it then reads.
+//  2. A hosted cluster has topic configs that nobody can remove.
+//  3. The brokers would refuse some changes. The final plan reports the refusals as errors.
 func (seen observation) plan(ctx context.Context, d *config.Desired, scope plans.Scope) Planned {
 	options := seen.options
 	options.Scope = scope

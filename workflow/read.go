@@ -19,7 +19,7 @@ import (
 func Snapshot(ctx context.Context, o Options) (*state.Snapshot, error) {
 	ws := newWorkspace(o)
 	defer ws.close()
-	ws.needOnly() // Without arguments, only the cluster and journal blocks are needed.
+	ws.needOnly() // Load only the cluster and journal blocks.
 	snap, err := ws.takeSnapshot(ctx)
 	if err == nil {
 		err = controllerError(snap.Unread...)
@@ -50,7 +50,7 @@ func Topics(ctx context.Context, o Options, filter topics.Options) (*topics.Repo
 	ws := newWorkspace(o)
 	defer ws.close()
 	ws.wantsTopic = func(t *state.Topic) bool { return filter.Needs(ws.Loaded.Desired, t) }
-	snap, err := ws.readWithUsers(ctx)
+	snap, err := ws.readFullState(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -63,8 +63,8 @@ func Topics(ctx context.Context, o Options, filter topics.Options) (*topics.Repo
 func SavedStatus(ctx context.Context, o Options) (*status.Report, error) {
 	ws := newWorkspace(o)
 	defer ws.close()
-	ws.needOnly() // Without arguments, only the cluster and journal blocks are needed.
-	snap, err := ws.readWithUsers(ctx)
+	ws.needOnly() // Load only the cluster and journal blocks.
+	snap, err := ws.readFullState(ctx)
 	if err != nil {
 		return nil, err
 	}

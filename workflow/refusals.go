@@ -32,6 +32,7 @@ func (seen observation) refusalsOf(ctx context.Context, p *plans.Plan) (_ map[st
 		return nil, nil
 	}
 	refusals, noAnswer := seen.client.Refusals(ctx, trialOf(p))
+	// Ignore temporary refusals, such as that of a new partition on a broker that is down.
 	maps.DeleteFunc(refusals, func(topic string, err error) bool {
 		return errors.Is(err, kerr.InvalidReplicaAssignment) && isRefusalTemporary(seen.snapshot, p.ChangeOf(topic))
 	})
@@ -126,16 +127,16 @@ func trialWithoutAssignments(p *plans.Plan) kafka.Trial {
 }
 
 // newReplicaLists returns the replica list of each partition that a change adds.
-func newReplicaLists(change *plans.Change) (lists [][]state.BrokerID) {
+func newReplicaLists(change *plans.Change) (replicaLists [][]state.BrokerID) {
 	for _, a := range change.Assignments {
 		if isNewPartition := len(a.Before) == 0; isNewPartition {
-			lists = append(lists, a.After)
+			replicaLists = append(replicaLists, a.After)
 		}
 	}
-	return lists
+	return replicaLists
 }
 
-// isRefusalTemporary reports whether Kafka refuses the replica lists of new partitions for a reason that can pass.
+// isRefusalTemporary reports whether Kafka refuses the replica lists of new partitions only for the time being.
 // Kafka refuses a list while one of its brokers is down or cordoned. It also refuses a list that is longer or shorter
 // than that of partition 0, for example until a change of the replication factor is done.
 func isRefusalTemporary(snap *state.Snapshot, change *plans.Change) bool {

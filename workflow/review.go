@@ -123,7 +123,7 @@ func (r *review) plan(ctx context.Context, base string) (Planned, error) {
 		}
 	}
 	p := r.planWith(ctx, &seen, isBehind)
-	// The base configuration can be large, so its memory is released before the next plan.
+	// The base configuration can be large, so its memory is released before driftPlan runs.
 	r.request = merge.PullRequest{}
 	p.Outside = merge.Outside(p, driftPlan(r.ws.Loaded, seen.snapshot))
 	return seen.result(Planned{Plan: p}), nil
@@ -204,16 +204,21 @@ func (r *review) checkClusterID(baseCommit string) {
 		return // checkLabel refuses the snapshot.
 	}
 	isBaseReadable := base.Desired != nil
-	// If the base has a block with this label, but is empty for this cluster, that block has another cluster_id.
-	replacesCluster := isBaseReadable && base.IsEmpty() && slices.Contains(base.Clusters, declared.Label)
 	baseLacksID := isBaseReadable && !base.IsEmpty() && base.Desired.Identity().ID == ""
+	onlyAddsID := baseLacksID && slices.Equal(base.Desired.Cluster.Bootstrap, head.Cluster.Bootstrap)
+	if onlyAddsID {
+		// The addresses are the same, so this is still the same cluster. Keep the snapshot, so that the plan reports
+		// a wrong cluster_id as an error.
+		return
+	}
+	// The base loads as empty if none of its cluster blocks matches this cluster. If it has a block with the same
+	// label anyway, the pull request has changed that block's cluster_id.
+	replacesCluster := isBaseReadable && base.IsEmpty() && slices.Contains(base.Clusters, declared.Label)
 	switch {
 	case replacesCluster:
 		r.warn("stops_merges", "The new cluster_id makes this a new cluster",
 			"Merges no longer reach the old one. "+
 				"To create everything on the new one, run its first job with -since %.12s.", baseCommit)
-	case baseLacksID && slices.Equal(base.Desired.Cluster.Bootstrap, head.Cluster.Bootstrap):
-		return // The pull request adds a cluster_id that the brokers do not have. The plan reports that as an error.
 	case snap != nil:
 		r.warn("no_snapshot", "The snapshot is of another cluster",
 			"Its id is %q, so this review does not use it. "+
@@ -263,8 +268,8 @@ func (r *review) addsConfiguration(ctx context.Context) bool {
 // changesNothing reports whether a pull request is known to change nothing but cluster blocks. Those do not count, so
 // that a pull request can correct the address of an unreachable cluster.
 //
-// It compares the declarations, because the review's list of changed settings is incomplete without the cluster.
-// A changed rule for undeclared topics appears in that list only through the live topics that it matches.
+// The plan p was made without the cluster, so it can miss changes. For example, a changed rule for undeclared topics
+// shows up only as changes of the live topics that it matches. So changesNothing also compares the declarations.
 func (r *review) changesNothing(p *plans.Plan) bool {
 	base := r.request.Target.Desired
 	if base == nil || !base.DeclaresSameAs(r.request.Head.Desired) {
@@ -283,7 +288,7 @@ func (r *review) planWithoutCluster(ctx context.Context) (Planned, error) {
 }
 
 // lastApplied returns the last applied commits, from the snapshot file or else from the journal.
-// If a job has applied a newer commit since the snapshot, a review that relies on the result can miss a change.
+// A snapshot does not know the commits that were applied after it was taken, so the review can miss a change.
 func (r *review) lastApplied(ctx context.Context) ([]state.AppliedCommit, error) {
 	if r.ws.Options.Snapshot != "" {
 		if r.ws.saved.err != nil {

@@ -68,9 +68,10 @@ type teamFilter struct {
 	desired    *config.Desired
 	objections objectionsFunc
 
-	// leftOut has the sorted names of the teams that are left out, and the field errors has the reasons.
+	// leftOut has the sorted names of the teams that are left out.
 	leftOut []string
-	errors  []diag.Diagnostic
+	// errors has the reasons why they are left out.
+	errors []diag.Diagnostic
 }
 
 // separate leaves out the teams that have errors and plans again, until it gets a plan without errors. It
@@ -78,7 +79,8 @@ type teamFilter struct {
 func (s *teamFilter) separate(ctx context.Context, p *plans.Plan) (rest Planned, ok bool) {
 	for errs := s.objections(p); len(errs) > 0; errs = s.objections(p) {
 		blamed := lists.Filter(errs, func(d diag.Diagnostic) bool { return s.isIncluded(s.teamOf(d)) })
-		// If no error names a team, try the teams one by one. That proves nothing if even an empty plan fails.
+		// If no error names a team, plan each team alone to see which ones fail. Skip that if even an empty plan
+		// fails, because every team would then seem to be at fault.
 		if len(blamed) == 0 && s.acceptsEmptyPlan(ctx) {
 			blamed = s.errorsAlone(ctx, s.workByTeam(p))
 		}

@@ -58,7 +58,7 @@ type trafficMeter struct {
 	samples *state.Samples
 }
 
-// These are the arguments of workspace.trafficMeter.
+// These constants tell workspace.trafficMeter whether to measure if Options.Traffic is not set.
 const (
 	measureByDefault = true
 	measureOnRequest = false
@@ -195,6 +195,7 @@ func (t *trafficMeter) readWindow(ctx context.Context, client *kafka.Client) (*s
 	if err != nil {
 		return nil, err
 	}
+	// Move the start of the window forward, but only to a reading that is at least one window old.
 	switch {
 	case t.nextEarlier == nil:
 		t.nextEarlier = snap

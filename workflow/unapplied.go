@@ -70,8 +70,12 @@ func (ws *workspace) assessOpenChanges(
 ) ([]merge.Open, error) {
 	if len(cursor.Open) == 0 {
 		// Only later commits can have open changes now. A checkout at the last applied commit has none.
-		if checkout, err := ws.checkoutIfNotAt(ctx, cursor.Commit); checkout == nil {
+		checkout, err := ws.checkoutIfNotAt(ctx, cursor.Commit)
+		if err != nil {
 			return nil, err
+		}
+		if checkout == nil {
+			return nil, nil
 		}
 	}
 	checkout, err := git.Open(ctx, ws.Options.Dir)
@@ -112,7 +116,8 @@ func (ws *workspace) assessOpenChanges(
 		InheritedCopies: seen.options.InheritedCopies,
 	})
 	for i := range open {
-		// Assess dates a change that no job has seen at m.Now. The oldest unapplied commit is a better estimate.
+		// If no job has seen a change yet, Assess sets Opened to m.Now. The time of the oldest unapplied commit is a
+		// better estimate.
 		isUnseen := open[i].Opened.Equal(m.Now)
 		if isUnseen && len(merged) > 0 {
 			open[i].Opened = merged[0].At

@@ -27,7 +27,7 @@ type workspace struct {
 	topicLog *kafka.Log
 	// isJournalDown is true if a journal in Kafka could not be written or locked when the cluster was last read.
 	isJournalDown bool
-	// declared caches the whole configuration for the method declarations, if Loaded has only some blocks.
+	// declared caches the whole configuration for ws.declarations, if Loaded has only some blocks.
 	declared *config.Desired
 	// scope decides which errors in the configuration stop loadValid. Errors at addresses outside of it are
 	// ignored.
@@ -144,8 +144,8 @@ func (ws *workspace) readSnapshotFile() (*state.Snapshot, error) {
 	return snap, ws.checkLabel("snapshot", snap.ClusterName)
 }
 
-// readWithUsers is like readState, but also reads the consumer groups, ACLs and traffic of a live cluster.
-func (ws *workspace) readWithUsers(ctx context.Context) (*state.Snapshot, error) {
+// readFullState is like readState, but also reads the consumer groups, ACLs and traffic of a live cluster.
+func (ws *workspace) readFullState(ctx context.Context) (*state.Snapshot, error) {
 	if ws.Options.Snapshot == "" {
 		return ws.takeSnapshot(ctx)
 	}
@@ -175,7 +175,7 @@ func (ws *workspace) takeSnapshot(ctx context.Context) (*state.Snapshot, error) 
 			return nil, ReadError(ctx, err)
 		}
 	}
-	if err := ws.addUsersAndValues(ctx, snap); err != nil {
+	if err := ws.addMembersACLsAndValues(ctx, snap); err != nil {
 		return nil, ReadError(ctx, err)
 	}
 	ws.Client.AddVoters(ctx, snap)
@@ -183,9 +183,9 @@ func (ws *workspace) takeSnapshot(ctx context.Context) (*state.Snapshot, error) 
 	return ws.Loaded.Desired.Cluster.EffectiveSnapshot(snap), nil
 }
 
-// addUsersAndValues adds the members of groups and the ACLs to a snapshot. If the cluster has a controller, it also
-// adds plain values such as quotas, and the topic overrides that a hosted cluster lets nobody remove.
-func (ws *workspace) addUsersAndValues(ctx context.Context, snap *state.Snapshot) error {
+// addMembersACLsAndValues adds the members of groups and the ACLs to a snapshot. If the cluster has a controller,
+// it also adds plain values such as quotas, and the topic overrides that a hosted cluster lets nobody remove.
+func (ws *workspace) addMembersACLsAndValues(ctx context.Context, snap *state.Snapshot) error {
 	if err := ws.Client.AddMembers(ctx, snap); err != nil {
 		return err
 	}

@@ -68,17 +68,18 @@ func runAllocate(c *cli.Context) error {
 			"For an existing topic, the classic allocator always starts at the leader of partition 0, "+
 				"so every draw would be the same. Leave out -draws.")
 	}
-	d := allocation.Make(request)
-	if err := printDocument(c, d, render.Allocation); err != nil {
+	comparison := allocation.Make(request)
+	if err := printDocument(c, comparison, render.Allocation); err != nil {
 		return err
 	}
-	if len(d.Diagnostics) > 0 {
-		loaded.Print(c.App.ErrWriter, d.Diagnostics, diagnosticOptions(c))
+	if len(comparison.Diagnostics) > 0 {
+		loaded.Print(c.App.ErrWriter, comparison.Diagnostics, diagnosticOptions(c))
 	}
 	switch {
-	case d.Refused != "":
-		return fail(fmt.Sprintf("Kafka's %s allocator cannot place these partitions", d.Allocator), "%s.", d.Refused)
-	case len(d.Diagnostics) > 0:
+	case comparison.Refused != "":
+		return fail(fmt.Sprintf("Kafka's %s allocator cannot place these partitions", comparison.Allocator),
+			"%s.", comparison.Refused)
+	case len(comparison.Diagnostics) > 0:
 		return exit(exitError)
 	}
 	return nil

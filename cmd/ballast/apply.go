@@ -1,7 +1,6 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -77,7 +76,10 @@ func runApply(c *cli.Context) error {
 		return err
 	}
 	dir, file, err := planArgument(c)
-	if err = cmp.Or(err, checkApplyFlags(c, file)); err != nil {
+	if err != nil {
+		return endRefused(c, nil, err)
+	}
+	if err := checkApplyFlags(c, file); err != nil {
 		return endRefused(c, nil, err)
 	}
 	request := withoutUnusedEnvVars(c, applyRequest(c, file))

@@ -121,8 +121,8 @@ func given(c *cli.Context, flag string) bool {
 	return false
 }
 
-// overrides reports whether a flag is on the command line, and a flag that contradicts it is not. The environment
-// variable of the other flag must then be ignored.
+// overrides reports whether flag is on the command line and other is not. If the two conflict, flag then wins:
+// -json overrides BALLAST_FORMAT=markdown.
 func overrides(c *cli.Context, flag, other string) bool { return given(c, flag) && !given(c, other) }
 
 // refuseEmptyFlags wraps an action, so that it refuses flags with empty values. An empty value usually comes
@@ -244,6 +244,7 @@ func unknownFlag(command *cli.Command, name string, inCommand bool) error {
 		names = append(names, f.Names()[0])
 	}
 	guess := phrase.DidYouMeanAs("-%s", name, names)
+	// A hint for this command's flag comes first, then a hint for the flag in any command, and then the guess.
 	hintForAnyCommand := hintOr(habits.Flag, name, guess)
 	hint := hintOr(habits.Flag, command.Name+" "+name, hintForAnyCommand)
 	return fail("`ballast "+command.Name+"` has no flag "+strconv.Quote("-"+name),

@@ -37,8 +37,9 @@ func brokerSource(c *cli.Context) (source string, err error) {
 		}
 		source = name
 	}
+	// If the command line names no source, take the first one that is set in the environment.
 	for _, name := range sources {
-		if source == "" && c.IsSet(name) { // Unlike given, IsSet also sees the environment.
+		if source == "" && c.IsSet(name) {
 			source = name
 		}
 	}

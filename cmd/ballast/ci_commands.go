@@ -20,7 +20,7 @@ func withoutCICommands(stream io.Writer) io.Writer { return &commandFilter{strea
 type commandFilter struct {
 	stream io.Writer
 	mutex  sync.Mutex
-	// line says how much of "::" the line begins with.
+	// line describes the current line, to notice "::" at its start.
 	line lineStart
 	// hashes counts the "#" characters of an unfinished marker. It is 1 after "#", and 2 after "##" or "##vso".
 	hashes int
@@ -30,9 +30,9 @@ type commandFilter struct {
 type lineStart int
 
 const (
-	onlySpaces lineStart = iota
-	spacesAndColon
-	otherText
+	onlySpaces     lineStart = iota // The line is empty or has only spaces.
+	spacesAndColon                  // The line has one ":" after any spaces, so another ":" would begin a command.
+	otherText                       // The line can no longer begin with "::".
 )
 
 // Write implements io.Writer.

@@ -104,8 +104,8 @@ func printCompletions(app *cli.App, current string, before []string) {
 	}
 }
 
-// candidates returns the possible next words of a command line. The argument current is the partly typed word
-// at the cursor, and the argument before has the earlier words.
+// candidates returns the possible next words of a command line. For `ballast plan prod -fo`, current is the partly
+// typed word "-fo", and before has "plan" and "prod".
 func candidates(app *cli.App, current string, before []string) []candidate {
 	commands := lists.Map(app.Commands, func(c *cli.Command) candidate { return candidate{c.Name, c.Usage} })
 	if len(before) == 0 {

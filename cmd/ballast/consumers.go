@@ -47,16 +47,16 @@ func runConsumers(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	r, isComplete, err := workflow.Consumers(c.Context, optionsOf(c, dir), file, c.StringSlice("group"))
+	reading, isComplete, err := workflow.Consumers(c.Context, optionsOf(c, dir), file, c.StringSlice("group"))
 	if err != nil {
 		return err
 	}
-	r.Assignors = assignors
-	d := consumers.Make(r)
+	reading.Assignors = assignors
+	prediction := consumers.Make(reading)
 	if formatOf(c) == formatMarkdown {
-		err = render.ConsumersMarkdown(c.App.Writer, d)
+		err = render.ConsumersMarkdown(c.App.Writer, prediction)
 	} else {
-		err = printDocument(c, d, render.Consumers)
+		err = printDocument(c, prediction, render.Consumers)
 	}
 	if err != nil {
 		return err

@@ -54,8 +54,11 @@ func runElect(c *cli.Context) error {
 	}
 	demoted := cluster.Demoted()
 	electableCount, err := confirmElections(c, cluster, snap, chosen, demoted)
-	if err != nil || electableCount == 0 {
+	if err != nil {
 		return err
+	}
+	if electableCount == 0 {
+		return nil
 	}
 	isWanted := func(topic string, preferredLeader state.BrokerID) bool {
 		return chosen[topic] && !slices.Contains(demoted, preferredLeader)

@@ -228,7 +228,7 @@ func splitList(list string) []string {
 	return strings.FieldsFunc(list, func(r rune) bool { return r == ',' || unicode.IsSpace(r) })
 }
 
-// targetStart is a regular expression for the start of an address.
+// targetStart is a regular expression for the start of any address of -target, such as "topic." or "balance".
 var targetStart = strings.Join(lists.Map(plans.TargetPrefixes(), prefixPattern), "|")
 
 // nextTarget matches commas or spaces that are followed by the start of an address, such as "topic.", or by

@@ -80,8 +80,11 @@ func formatFile(c *cli.Context, file string) (ok bool, err error) {
 	} else {
 		_, err = fmt.Fprintln(c.App.Writer, phrase.Safe(file))
 	}
-	if err != nil || c.Bool("check") {
+	if err != nil {
 		return false, err
+	}
+	if c.Bool("check") {
+		return false, nil
 	}
 	return true, files.Rewrite(file, after)
 }

@@ -185,10 +185,10 @@ func writeDescription(t *layout.Writer, text string) {
 		prose, items := parts[0], parts[1:]
 		t.Blank()
 		t.Wrapped("", strings.ReplaceAll(prose, "\n", " "))
-		width := 0
+		termWidth := 0
 		for _, item := range items {
 			if term, _, isExplained := strings.Cut(item, "\t"); isExplained {
-				width = max(width, len(term))
+				termWidth = max(termWidth, len(term))
 			}
 		}
 		for _, item := range items {
@@ -196,11 +196,11 @@ func writeDescription(t *layout.Writer, text string) {
 			switch {
 			case explanation == "":
 				t.Verbatim("  %s", term)
-			case width > maxTermWidth:
+			case termWidth > maxTermWidth:
 				t.Verbatim("  %s", term)
 				t.Wrapped("      ", explanation)
 			default:
-				t.Wrapped(fmt.Sprintf("  %-*s  ", width, term), explanation)
+				t.Wrapped(fmt.Sprintf("  %-*s  ", termWidth, term), explanation)
 			}
 		}
 	}

@@ -29,9 +29,10 @@ func sectionNames() []string {
 // findSection returns the section about a block. An inner block needs no path: "sasl" finds "cluster.sasl".
 func findSection(name string) (docs.Section, bool) {
 	innermost := func(path string) string { return path[strings.LastIndex(path, ".")+1:] }
-	name = cmp.Or(describedUnder[innermost(name)], innermost(name))
+	block := innermost(name)
+	wanted := cmp.Or(describedUnder[block], block)
 	sections := docs.Language()
-	if i := slices.IndexFunc(sections, func(s docs.Section) bool { return innermost(s.Name) == name }); i >= 0 {
+	if i := slices.IndexFunc(sections, func(s docs.Section) bool { return innermost(s.Name) == wanted }); i >= 0 {
 		return sections[i], true
 	}
 	return docs.Section{}, false

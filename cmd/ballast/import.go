@@ -80,12 +80,12 @@ func runImport(c *cli.Context) error {
 	return nil
 }
 
-// importedBlocks counts the blocks that were written, such as "3 topics and 1 quota". The argument values
-// counts the other blocks, such as quotas, by block type.
-func importedBlocks(topics, principals int, values map[string]int) string {
+// importedBlocks counts the blocks that were written, such as "3 topics and 1 quota". otherBlocks has the
+// count for each other block type.
+func importedBlocks(topics, principals int, otherBlocks map[string]int) string {
 	counts := render.NonEmpty(render.CountIfAny("%s", topics, "topic"), render.CountIfAny("%s", principals, "principal"))
 	for _, kind := range state.ValueKinds {
-		n := values[kind.Block]
+		n := otherBlocks[kind.Block]
 		if n == 0 {
 			continue
 		}

@@ -48,25 +48,27 @@ func tuneGarbageCollection() {
 // mayChangeGCPercent is false in tests, and if the user has set GOGC.
 var mayChangeGCPercent bool
 
-// saveMemoryInLargeRun collects garbage more often if the heap is large, which indicates a large plan. Such a run lasts
-// for hours and mostly waits, so memory matters more than speed. The returned handler passes each event on to next. It
-// checks the heap again when the run starts, because a resumed plan is not in memory before then.
-func saveMemoryInLargeRun(next func(event.Event)) func(event.Event) {
+// collectMoreOftenIfHeapIsLarge trades speed for memory. A large heap indicates a large plan, whose run lasts for hours
+// and mostly waits.
+func collectMoreOftenIfHeapIsLarge() {
 	const (
 		largeHeap = 250 << 20
 		percent   = 15
 	)
-	check := func() {
-		var memory runtime.MemStats
-		runtime.ReadMemStats(&memory)
-		if mayChangeGCPercent && memory.HeapSys > largeHeap {
-			debug.SetGCPercent(percent)
-		}
+	var memory runtime.MemStats
+	runtime.ReadMemStats(&memory)
+	if mayChangeGCPercent && memory.HeapSys > largeHeap {
+		debug.SetGCPercent(percent)
 	}
-	check()
+}
+
+// saveMemoryInLargeRun checks the size of the heap twice: now, and when the run starts. To see the start, it wraps
+// the event handler next.
+func saveMemoryInLargeRun(next func(event.Event)) func(event.Event) {
+	collectMoreOftenIfHeapIsLarge()
 	return func(e event.Event) {
 		if e.Kind == event.Started {
-			check()
+			collectMoreOftenIfHeapIsLarge() // A resumed plan was not yet in memory at the first check.
 		}
 		next(e)
 	}

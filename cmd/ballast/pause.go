@@ -56,7 +56,8 @@ func runPause(c *cli.Context) error {
 	length := cmp.Or(c.Duration("for"), defaultPause)
 	lacksController := false
 	if c.IsSet("lock-timeout") {
-		// The user is willing to wait, so a slow controller gets as much time as any other read.
+		// The flag shows that the user is willing to wait. So skip the quick check for a controller, and give a slow
+		// controller as much time as any other read.
 		const noSeparateLimit = 0
 		cluster.Client.LimitWaitForController(noSeparateLimit)
 	} else {

@@ -61,7 +61,7 @@ func runPlan(c *cli.Context) error {
 	o := optionsOf(c, pathArgument(c))
 	explains := c.String("explain") != ""
 	var planned workflow.Planned
-	// With -explain, a base can only come from BALLAST_BASE, and is ignored. checkExplain has refused the flag -base.
+	// checkExplain refuses -explain with the flag -base, but not with the variable BALLAST_BASE. Ignore that variable.
 	if base := c.String("base"); base != "" && !explains {
 		planned = workflow.Review(c.Context, o, base)
 	} else {
@@ -102,13 +102,13 @@ func runPlan(c *cli.Context) error {
 
 // planExit returns the error that gives the plan command its exit code, or nil for 0.
 func planExit(c *cli.Context, p *plans.Plan) error {
+	pullRequestEditsDeclarations := len(p.ReviewedKeys()) > 0
 	switch {
 	case p.Errored:
 		return exit(exitError)
 	case !c.Bool("detailed-exitcode"):
 		return nil
-	case !p.Empty() || len(p.ReviewedKeys()) > 0 || p.LeavesLostReplicas():
-		// An empty plan also exits with 2 if a pull request edits declarations, or if lost replicas cannot be rebuilt.
+	case !p.Empty() || pullRequestEditsDeclarations || p.LeavesLostReplicas():
 		return exit(exitChanges)
 	case slices.ContainsFunc(p.Diagnostics, plans.HidesDifferences):
 		return fail("It is unknown whether there are changes",

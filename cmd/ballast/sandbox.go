@@ -118,8 +118,7 @@ func sandboxSnapshot(c *cli.Context) (*state.Snapshot, error) {
 	file := c.String("snapshot")
 	// A flag on the command line wins over an environment variable. So -brokers and -racks win over BALLAST_SNAPSHOT,
 	// and -snapshot wins over BALLAST_BROKERS and BALLAST_RACKS.
-	ignoresSnapshot := overrides(c, "brokers", "snapshot") || overrides(c, "racks", "snapshot")
-	if file == "" || ignoresSnapshot {
+	if file == "" || overrides(c, "brokers", "snapshot") || overrides(c, "racks", "snapshot") {
 		racks := c.Int("racks")
 		if !c.IsSet("racks") {
 			racks = min(racks, c.Int("brokers")) // The default must not make -brokers 1 fail.

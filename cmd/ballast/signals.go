@@ -40,9 +40,10 @@ func runOn[T any](
 	return runInterruptibly(c, events, func(ctx context.Context) (T, error) { return do(ctx, env) })
 }
 
-// runInterruptibly calls a function that changes a cluster. The function gets its own context, which only the
-// second signal cancels. On the first signal, the handler in main.go cancels c.Context. That closes Env.Stop, so that
-// the run starts nothing new.
+// runInterruptibly calls do, which changes a cluster. Signals stop it in two stages:
+//   - On the first signal, the handler in main.go cancels c.Context. That closes Env.Stop, so the run starts
+//     nothing new.
+//   - The second signal cancels the separate context that do receives.
 func runInterruptibly[T any](
 	c *cli.Context, events *render.Events, do func(ctx context.Context) (T, error),
 ) (result T, err error) {

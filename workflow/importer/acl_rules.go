@@ -114,15 +114,15 @@ func writeRules(body *hclwrite.Body, rules []aclRule) {
 // joinRules merges the rules that are equal except for the list with the given index. With the index
 // operations, "Read on topic a" and "Write on topic a" become "Read and Write on topic a".
 func joinRules(rules []aclRule, list int) (joined []aclRule) {
-	index := map[string]int{} // It maps what the merged rules have in common to their position in joined.
+	positionOf := map[string]int{} // It maps what the merged rules have in common to their position in joined.
 	for _, r := range rules {
 		rest := r // r.lists is an array, so the next line does not change r.
 		rest.lists[list] = nil
 		key := fmt.Sprintf("%t %q %q", rest.deny, rest.pattern, rest.lists)
-		if i, exists := index[key]; exists {
+		if i, exists := positionOf[key]; exists {
 			joined[i].lists[list] = append(joined[i].lists[list], r.lists[list]...)
 		} else {
-			index[key] = len(joined)
+			positionOf[key] = len(joined)
 			joined = append(joined, r)
 		}
 	}

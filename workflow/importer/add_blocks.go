@@ -50,7 +50,7 @@ func (im *importer) sharedFile() string {
 }
 
 // topicBlocks returns new blocks for the undeclared topics. If applications manage some topics, it also
-// returns an unmanaged block that lists these as expected.
+// returns an unmanaged block that lists those topics as expected.
 func (im *importer) topicBlocks() (added []newBlock) {
 	d := im.desired()
 	topics, skipped := im.undeclaredTopics()

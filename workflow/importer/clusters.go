@@ -144,9 +144,8 @@ func (im *importer) excludeBlocks() {
 	im.edit(edits)
 }
 
-// exclusionEdits returns the edit that removes the imported cluster from a block. It returns none
-// if the block is for this cluster alone. If such a block does not fit, it declares a change that
-// has not been applied yet.
+// exclusionEdits returns the edit that removes the imported cluster from a block. A block that is for this cluster
+// alone gets no edit: where it differs from the cluster, it declares a change that has not been applied yet.
 func (im *importer) exclusionEdits(b *block) []edit {
 	names, isKnown := im.clustersOf(b)
 	if !isKnown {

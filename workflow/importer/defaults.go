@@ -72,8 +72,10 @@ func (t tally) usual(path string) (value cty.Value, isDecided bool) {
 	return value, true
 }
 
-// declaredValue returns the partitions, the replication factor or a config, as an import would write it. For
-// any other path it returns the path itself, as a placeholder for whatever is declared there.
+// declaredValue returns the partitions, the replication factor or a config, as an import would write it.
+//
+// For other paths, such as "replicas.racks", a vote only needs a value that means "keep what is declared".
+// declaredValue returns the text of the path for that purpose.
 func declaredValue(t *config.Topic, path string) cty.Value {
 	key, isConfig := strings.CutPrefix(path, "config.")
 	switch {
@@ -90,14 +92,16 @@ func declaredValue(t *config.Topic, path string) cty.Value {
 	}
 }
 
-// tallyOf counts the votes on a default. Declared topics vote with their edits, and new ones with their live
-// values. A topic has no vote if a named defaults block sets the value for it. The keys of edits are topic names.
+// tallyOf collects the votes on one value of the unnamed defaults block. The keys of edits are topic names.
+//
+// Each topic that inherits the value votes. For usualPaths, new topics and topics with their own value vote, too,
+// unless a named defaults block sets the value for them. A new topic votes for its live value. A declared topic
+// votes for the value of its edit, or for the current default if it needs no edit.
 func (im *importer) tallyOf(path string, edits map[string][]edit, added []*importedTopic) tally {
 	d := im.desired()
 	t := tally{current: declaredValue(&d.Defaults, path)}
-	// A value comes from the unnamed defaults if it is declared on the same line as theirs.
+	// Lines says where a value is declared, so a value that is inherited from this default has the same line.
 	defaultLine := d.Defaults.Lines[path]
-	// For usualPaths, a topic also votes if it is new or states its own value, as long as it could inherit this default.
 	canInherit := func(topic string) bool {
 		defaults, _ := d.DefaultsOf(topic)
 		return slices.Contains(usualPaths, path) && defaults.Lines[path] == defaultLine
@@ -137,21 +141,37 @@ func (im *importer) usualValues(edits map[string][]edit) map[string]cty.Value {
 		values[path], isDecided[path] = im.tallyOf(path, edits, added).usual(path)
 	}
 
-	// The defaults must work for new topics in this cluster, even if it has too few topics for a vote.
-	brokers := len(im.snapshot.Brokers)
+	// New topics need a replication factor, even if the cluster has too few topics for a vote.
+	lacksDefaults := d.Defaults.Source.File == ""
 	// A cluster that is added later should not simply inherit a default replication factor of 1.
 	inheritsFactorOne := im.isAddingCluster() && d.Defaults.ReplicationFactor == 1
-	lacksDefaults := d.Defaults.Source.File == ""
 	needsFactor := lacksDefaults || inheritsFactorOne
 	if needsFactor && !isDecided["replication_factor"] {
-		factor, minISR := config.StarterReplication(d.Cluster, brokers)
-		values["replication_factor"] = number(factor)
-		// Only an empty cluster gets the starter's min ISR. If topics exist and set none, the cluster may not accept one.
-		hasNoTopics := len(added)+len(d.Topics) == 0
-		if minISR > 0 && hasNoTopics {
-			values[minISRPath] = number(minISR)
-		}
+		im.setStarterReplication(values, added)
 	}
+	im.correctReplication(values, edits, added)
+
+	isUnchanged := func(path string, v cty.Value) bool { return v.RawEquals(declaredValue(&d.Defaults, path)) }
+	maps.DeleteFunc(values, isUnchanged)
+	return values
+}
+
+// setStarterReplication puts the replication factor of config.StarterReplication into values. Only an empty cluster
+// also gets the min ISR. If topics exist and set none, the cluster may not accept one.
+func (im *importer) setStarterReplication(values map[string]cty.Value, added []*importedTopic) {
+	d := im.desired()
+	factor, minISR := config.StarterReplication(d.Cluster, len(im.snapshot.Brokers))
+	values["replication_factor"] = number(factor)
+	hasNoTopics := len(added)+len(d.Topics) == 0
+	if minISR > 0 && hasNoTopics {
+		values[minISRPath] = number(minISR)
+	}
+}
+
+// correctReplication changes the replication factor and the min ISR in values so that they suit the cluster and
+// each other. The arguments edits and added are as for tallyOf.
+func (im *importer) correctReplication(values map[string]cty.Value, edits map[string][]edit, added []*importedTopic) {
+	d, brokers := im.desired(), len(im.snapshot.Brokers)
 
 	// A topic cannot have more replicas than the cluster has brokers. Lower such a default, unless the vote already has.
 	knowsBrokers := brokers > 0 && !d.Cluster.Hosted
@@ -160,20 +180,24 @@ func (im *importer) usualValues(edits map[string][]edit) map[string]cty.Value {
 		mostCommon, _ := im.tallyOf("replication_factor", edits, added).mostCommon()
 		values["replication_factor"] = number(min(brokers, intOf(mostCommon)))
 	}
+	factor := intOf(values["replication_factor"])
+	if factor <= 0 {
+		return // There is no default replication factor to compare the min ISR with.
+	}
 
-	// If this import chooses the replication factor, the min ISR must fit that factor.
+	// If this import chooses the replication factor, drop a min ISR that is higher than that factor.
+	lacksDefaults := d.Defaults.Source.File == ""
 	areFirstDefaults := lacksDefaults || im.isAddingCluster() // No defaults were chosen for this cluster yet.
 	choosesFactor := areFirstDefaults || isDeclaredFactorTooHigh
-	factor := intOf(values["replication_factor"])
-	hasFactor := factor > 0
-	if choosesFactor && hasFactor && intOf(values[minISRPath]) > factor {
+	if choosesFactor && intOf(values[minISRPath]) > factor {
 		values[minISRPath] = null
 	}
-	if areFirstDefaults && hasFactor && !im.survivesAStop(values) {
+
+	// A cluster's first defaults should allow writes while one broker is down. A factor of 2 with a min ISR of 2
+	// does not, so look for a better pair among the topics.
+	if areFirstDefaults && !im.survivesAStop(values) {
 		maps.Copy(values, im.usualRedundancy(added))
 	}
-	maps.DeleteFunc(values, func(path string, v cty.Value) bool { return v.RawEquals(declaredValue(&d.Defaults, path)) })
-	return values
 }
 
 // intOf returns a value as a whole number, or 0 if it is null or anything else.

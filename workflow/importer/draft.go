@@ -21,8 +21,7 @@ import (
 // that the next step of the import sees the result.
 type draft struct {
 	dir string
-	// The field inputs has the options for loading the draft. inputs.Edited has the texts of the
-	// files that changed.
+	// inputs has the options for loading the draft. inputs.Edited has the texts of the files that changed.
 	inputs config.Options
 
 	// loaded is the draft as evaluated for the imported cluster, with IgnoreContradictions.
@@ -66,7 +65,7 @@ type newBlock struct {
 	// text includes the comments above the block.
 	text string
 	file string
-	// after is nil, or the existing block that the new one must follow. It wins over newBlock.file.
+	// after is the existing block that the new one must follow. If it is set, file is ignored.
 	after *block
 }
 

@@ -33,7 +33,7 @@ type edit struct {
 	// rules has the ACLs to write. It is used instead of the field value for the paths addedRules
 	// and replacedRules.
 	rules []state.ACL
-	// inherited means that the defaults set the attribute, so null must be written out to undo them.
+	// inherited means that a default may apply to the attribute. Only an explicit NAME = null turns that default off.
 	inherited bool
 	// at is where the current value is declared.
 	at diag.Source
@@ -138,9 +138,11 @@ func (e edit) isPossibleIn(text string) bool {
 	return obstacle == nil
 }
 
-// applyToOverride carries out an edit of an "on" block for applyTo. It removes the override if the new value is
-// null, or equals the value in the outer block. If an explicit null turns out to be needed, the next round of
-// the import adds it.
+// applyToOverride carries out an edit of an "on" block for applyTo. An override is an assignment in that block, as in
+// on "prod" { partitions = 12 }. The edit writes the override, except in two cases:
+//   - The outer block already has the new value. An existing override is then removed, because it is not needed.
+//   - The new value is null, and an override exists. It is removed too. If the cluster then inherits a wrong value,
+//     the next round of the import finds no override, and writes partitions = null.
 func (e edit) applyToOverride(text string, block *hclsyntax.Block) (edited string, obstacle *hclsyntax.Attribute) {
 	cluster := e.onCluster
 	e.onCluster = ""    // The calls below must edit the block that they get, not an "on" block inside it.

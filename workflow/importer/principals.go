@@ -72,11 +72,8 @@ func (im *importer) principalDeclarations(d *config.Desired) (all []declaration)
 // withoutRedundant returns the ACLs that no other ACL of the list implies.
 func withoutRedundant(acls []state.ACL) []state.ACL { return config.WithoutImplied(acls, acls) }
 
-// principalBlocks returns new blocks for the live ACLs that no block manages yet. It warns of the ACLs that it
-// does not import.
-//
-// A principal also gets a new block if its blocks lack some live ACLs, but are all shared with other clusters.
-// Shared blocks cannot be edited, and a plan would revoke these ACLs.
+// principalBlocks returns new blocks for the live ACLs that no block manages yet, and for the ACLs that addSurplusACLs
+// finds. It warns of the ACLs that it does not import.
 func (im *importer) principalBlocks() (added []newBlock) {
 	if !im.checkACLs() {
 		return nil
@@ -88,13 +85,13 @@ func (im *importer) principalBlocks() (added []newBlock) {
 	blocks := map[config.Grantee][]state.ACL{}
 	var inexpressible, ofBallast []string
 	for _, acl := range s.ACLs() {
-		g := d.GranteeOf(acl)
-		blockKey := g
+		grantee := d.GranteeOf(acl)
+		blockKey := grantee
 		if strings.HasSuffix(acl.Principal, ":*") {
 			blockKey.Team = "" // A team cannot declare a wildcard principal.
 		}
 		// An update imports only the ACLs of grantees that a block managed before.
-		isNewInUpdate := im.options.Update && !im.managedBefore[g]
+		isNewInUpdate := im.options.Update && !im.managedBefore[grantee]
 		if !im.selectsAccess(blockKey.Team) || isNewInUpdate {
 			continue
 		}
@@ -102,7 +99,7 @@ func (im *importer) principalBlocks() (added []newBlock) {
 		switch {
 		case !config.CanDeclare(acl):
 			inexpressible = append(inexpressible, line)
-		case managed[g]: // The next loop handles these.
+		case managed[grantee]: // updatePrincipals or addSurplusACLs handles this ACL.
 			continue
 		case slices.Contains(ballastPrincipals, acl.Principal):
 			ofBallast = append(ofBallast, line)
@@ -110,10 +107,23 @@ func (im *importer) principalBlocks() (added []newBlock) {
 			blocks[blockKey] = append(blocks[blockKey], acl)
 		}
 	}
-	// Add the undeclared ACLs of managed principals, if updatePrincipals has no unshared block to put them in.
-	for _, a := range d.Access(s.ACLs()) {
+	im.addSurplusACLs(blocks)
+	for _, key := range slices.SortedFunc(maps.Keys(blocks), config.Grantee.Compare) {
+		write := func(body *hclwrite.Body) { writeACLs(body, withoutRedundant(blocks[key])) }
+		added = append(added, im.ownBlock(folderOf(key.Team)+"principals.hcl", "principal", key.Principal, nil, write))
+	}
+	im.warnNotImported(inexpressible, "with an unknown operation or resource, or a name that HCL would change")
+	im.warnNotImported(ofBallast, "that ballast itself may need")
+	return added
+}
+
+// addSurplusACLs adds ACLs of managed principals to the map of new blocks. A surplus ACL is live but not declared, so a
+// plan would revoke it. Usually updatePrincipals writes it into an existing block. If all blocks of the principal are
+// shared, that would grant the ACL in other clusters too, so it needs a new block.
+func (im *importer) addSurplusACLs(blocks map[config.Grantee][]state.ACL) {
+	for _, a := range im.desired().Access(im.snapshot.ACLs()) {
 		blockKey := config.Grantee{Principal: a.Principal, Team: a.Block.Folder}
-		surplus := a.Surplus() // These ACLs are live, but not declared.
+		surplus := a.Surplus()
 		if len(surplus) == 0 {
 			continue
 		}
@@ -124,13 +134,6 @@ func (im *importer) principalBlocks() (added []newBlock) {
 			blocks[blockKey] = state.SortedACLs(append(blocks[blockKey], surplus...))
 		}
 	}
-	for _, g := range slices.SortedFunc(maps.Keys(blocks), config.Grantee.Compare) {
-		write := func(body *hclwrite.Body) { writeACLs(body, withoutRedundant(blocks[g])) }
-		added = append(added, im.ownBlock(folderOf(g.Team)+"principals.hcl", "principal", g.Principal, nil, write))
-	}
-	im.warnNotImported(inexpressible, "with an unknown operation or resource, or a name that HCL would change")
-	im.warnNotImported(ofBallast, "that ballast itself may need")
-	return added
 }
 
 // unsharedBlockOf returns a principal block that manages the access and exists only in the imported cluster.
@@ -215,9 +218,9 @@ func editsOf(p *config.Principal, missing, added []state.ACL) (edits []edit) {
 	// p.ACLs begins with the ACLs from attributes such as "writes". The rest come from rules: allow and deny blocks.
 	firstInRules := len(p.ACLs) - p.InRules
 	inAttributes, inRules := p.ACLs[:firstInRules], p.ACLs[firstInRules:]
-	live := append(state.ACLsWithout(inAttributes, missing), added...)
+	wanted := append(state.ACLsWithout(inAttributes, missing), added...)
 	for _, activity := range config.Activities {
-		if names := namesIn(activity, live); !slices.Equal(names, namesIn(activity, inAttributes)) {
+		if names := namesIn(activity, wanted); !slices.Equal(names, namesIn(activity, inAttributes)) {
 			edits = append(edits, edit{subject: subject, path: activity.Attribute, value: stringList(names), at: p.Source})
 		}
 	}

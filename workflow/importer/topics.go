@@ -125,8 +125,8 @@ func (t *importedTopic) readReplicas(live *state.Topic, racks racks) int {
 	return fewest
 }
 
-// readConfig sorts the overrides into those that can be declared and those that must be ignored.
-// The map is nil if the configs could not be read. A min ISR above highestMinISR cannot be declared.
+// readConfig puts the overrides that can be declared into t.config, and the invalid ones into t.ignored. A min ISR
+// above highestMinISR is invalid. The argument overrides is nil if the configs could not be read.
 func (t *importedTopic) readConfig(overrides map[string]string, highestMinISR int) {
 	if overrides == nil {
 		t.ignored = []string{"*"}
@@ -157,7 +157,7 @@ type racks struct {
 	byBroker map[state.BrokerID]string
 	// live has the racks that have a live broker.
 	live map[string]bool
-	// hasBrokerWithoutRack counts only live brokers.
+	// hasBrokerWithoutRack is true if a live broker has no rack.
 	hasBrokerWithoutRack bool
 	sites                config.Sites
 }

@@ -51,10 +51,10 @@ func (im *importer) editTopics(editsOf func(*config.Topic) []edit) {
 		b := im.blockAt(topics[0].Source)
 		first := byTopic[topics[0].Name]
 		needsSameEdits := func(t config.Topic) bool { return slices.EqualFunc(byTopic[t.Name], first, edit.equal) }
-		agree := lists.All(topics, needsSameEdits)
+		allNeedSameEdits := lists.All(topics, needsSameEdits)
 		allSelected := lists.All(topics, func(t config.Topic) bool { return im.selects(t.Name) })
 		switch {
-		case agree:
+		case allNeedSameEdits:
 			edits[b] = im.forCluster(b, first)
 		case im.isShared(b) && allSelected && !im.options.Update:
 			// Leave the block to the other clusters. The next round gives each topic of this cluster its own block.
@@ -81,13 +81,14 @@ func (im *importer) forCluster(b *block, edits []edit) []edit {
 		return edits
 	}
 	clusters, _ := im.clustersOf(b)
-	// In the cluster's "on" block, these two attributes can hide configs of the outer block without naming them.
-	hidesConfigs := overrides[own]["config"] != nil || overrides[own]["ignore_config"] != nil
+	// The cluster's "on" block can affect configs that it does not list: with ignore_config, or with a computed map such
+	// as config = local.x. Only a computed map has the path "config". An edit of the outer block may then have no effect.
+	mayHideConfigs := overrides[own]["config"] != nil || overrides[own]["ignore_config"] != nil
 	edits = slices.Clone(edits)
 	for i, e := range edits {
 		// A cluster uses the line of the outer block unless its "on" block sets the same path.
 		clustersUsingLine := lists.Filter(clusters, func(name string) bool { return overrides[name][e.path] == nil })
-		isOwnLine := stated[e.path] != nil && slices.Equal(clustersUsingLine, []string{own}) && !hidesConfigs
+		isOwnLine := stated[e.path] != nil && slices.Equal(clustersUsingLine, []string{own}) && !mayHideConfigs
 		if !isOwnLine || !e.isPossibleIn(b.text) {
 			edits[i].onCluster = own
 		}

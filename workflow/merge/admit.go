@@ -94,8 +94,8 @@ func (c *change) unitID(head *declarations, live *state.Snapshot) unitID {
 // revoked ACL implies, unless the head still declares or implies them.
 func (u *unit) add(c *change, head *declarations, live *state.Snapshot) {
 	u.changes = append(u.changes, c)
-	donePartitions, remainingPartitions := c.Closed, c.partitions
-	isFactorPartlyDone := len(donePartitions) > 0 && len(remainingPartitions) > 0
+	closedPartitions, remainingPartitions := c.Closed, c.partitions // A closed partition is done, or conflicts.
+	isFactorPartlyDone := len(closedPartitions) > 0 && len(remainingPartitions) > 0
 	if isFactorPartlyDone {
 		for _, p := range remainingPartitions {
 			u.keys = append(u.keys, plans.TopicKey(topicOf(c.Key), c.Field, strconv.Itoa(int(p))))
@@ -195,8 +195,8 @@ func (a *admission) admitAll(units []*unit) *plans.Plan {
 	}
 	a.failures = map[string]int{}
 	a.split(units, errs)
-	// A refused unit may depend on a unit of the same address that was admitted later, so try it again. For example, a
-	// higher min ISR can need a higher replication factor.
+	// Units of one address can depend on each other. For example, a higher min ISR is refused until the plan has the
+	// higher replication factor. So a refused unit gets a second try if its address has an admitted unit.
 	hasAdmittedUnit := map[plans.Address]bool{}
 	for _, u := range a.admitted {
 		hasAdmittedUnit[u.address] = true
@@ -244,8 +244,8 @@ func (a *admission) admitTogether(candidates []*unit) (errs map[plans.Address]st
 	return nil, false
 }
 
-// admitByTeam admits the candidates of the teams that cause no error. That happens during the search of TeamsAtFault,
-// since each try that succeeds admits its candidates. It calls split for each team that causes an error.
+// admitByTeam handles an error that names no candidate, if the candidates belong to several teams. TeamsAtFault tries
+// ever smaller groups of teams. A group whose plan succeeds is admitted at once. A team that fails alone goes to split.
 func (a *admission) admitByTeam(candidates []*unit) {
 	candidatesOf := func(teams ...string) []*unit {
 		return lists.Filter(candidates, func(u *unit) bool { return slices.Contains(teams, u.team) })
@@ -292,7 +292,8 @@ func (a *admission) split(candidates []*unit, errs map[plans.Address]string) {
 }
 
 // divideByErrors separates the suspects, which are the units whose address has an error, from the unaffected units.
-// firstSuspects gets only one unit per address. So in a plan of these units, an error shows which unit causes it.
+// An error names only an address, which several units can share. So firstSuspects gets one unit per address, and
+// otherSuspects gets the rest. In a plan of firstSuspects, the address of an error then identifies a single unit.
 func divideByErrors(units []*unit, errs map[plans.Address]string) (unaffected, firstSuspects, otherSuspects []*unit) {
 	seen := map[plans.Address]bool{}
 	for _, u := range units {

@@ -62,7 +62,8 @@ func (m *Merge) collectChanges(base, head *declarations) (changes []*change, unc
 	for _, c := range m.newChanges(base, head) {
 		all[c.Key] = c
 	}
-	// A new change replaces the open change of the same key. It continues a pending one, and a held one is dropped.
+	// A new change replaces the open change of the same key. If the open change is pending, the new one takes over its
+	// expected values. If it is held, it is dropped.
 	var earlier []journal.OpenChange // These are the open changes that no new change replaces.
 	for _, open := range m.Cursor.Open {
 		if c := all[open.Key]; c == nil {
@@ -154,7 +155,8 @@ func HasChanges(base Versions, head *Version, live *state.Snapshot) bool {
 // applied, so c takes over the values that it expected.
 func (c *change) continueFrom(earlier journal.OpenChange) {
 	c.Opened = earlier.Opened
-	// The copies of the earlier change belong to c only if both changes have the same target.
+	// The copies of the earlier change belong to c only if both changes have the same target. For example, a broker
+	// keeps drain = true, and c only changes which undeclared topics the drain can move.
 	earlierTarget := c.before.own // The earlier change was aiming for the value that c starts from.
 	c.Copying = earlier.Copying && earlierTarget == c.target.own
 	if hasDonePartitions := len(earlier.Closed) > 0; hasDonePartitions {

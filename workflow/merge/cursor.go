@@ -69,7 +69,7 @@ func Reopen(c journal.Cursor, planned []journal.OpenChange, remainder []plans.Un
 		if !open.Started || open.Key == plans.BalanceKey {
 			continue
 		}
-		canComeFromChange := func(u plans.Unmet) bool { return asksFor(open.Key, u) }
+		canComeFromChange := func(u plans.Unmet) bool { return canCauseEdit(open.Key, u) }
 		hasSameKey := func(u plans.Unmet) bool { return u.Key == open.Key }
 		whyReverted, isReverted := firstReason(reverted, canComeFromChange)
 		whyUnverified, isUnverified := firstReason(unverified, canComeFromChange)
@@ -103,8 +103,8 @@ func firstReason(unmet []plans.Unmet, matches func(plans.Unmet) bool) (reason st
 	return "", false
 }
 
-// asksFor reports whether the change of a key can have requested the unmet edit u.
-func asksFor(key plans.Key, u plans.Unmet) bool {
+// canCauseEdit reports whether the change of a key can have caused the unmet edit u.
+func canCauseEdit(key plans.Key, u plans.Unmet) bool {
 	if key == u.Key {
 		return true
 	}
@@ -145,8 +145,8 @@ func Postponed(c journal.Cursor, parts []apply.Left) (after journal.Cursor, isRe
 	for _, open := range c.Open {
 		i := slices.IndexFunc(parts, func(part apply.Left) bool { return canWaitFor(open, part) })
 		hasPostponedPart, hasUnfinishedRequests := i >= 0, len(open.Awaits) > 0
-		waits := open.Started && (hasPostponedPart || hasUnfinishedRequests)
-		if !waits {
+		mustWait := open.Started && (hasPostponedPart || hasUnfinishedRequests)
+		if !mustWait {
 			others = append(others, open)
 			continue
 		}

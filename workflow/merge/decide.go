@@ -112,7 +112,7 @@ func planChanges(changes []*change, base, head *declarations, live *state.Snapsh
 // use the base, so these parts show no difference.
 func (m *Merge) declarations() (base, head *declarations) {
 	headFirst := slices.Concat(Versions{m.Head}, m.Base)
-	headFirst = slices.Compact(headFirst) // The base begins with the head itself if that was applied last.
+	headFirst = slices.Compact(headFirst) // The head is in the list twice if it is also the last applied commit.
 	return declare(m.Base), declare(headFirst)
 }
 

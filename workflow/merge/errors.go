@@ -34,10 +34,10 @@ func SharedErrors(l *config.Loaded) []diag.Diagnostic {
 	return slices.DeleteFunc(errs, IsIsolated)
 }
 
-// ownErrors returns the head's errors in single teams, topics or principals that are blamed on the commits
-// since the base. An error counts if its part of the configuration had no errors in the base. It also counts
-// if its team's folder has changed, because nobody can review a change to a folder that cannot be read. If
-// the whole base is unusable, a team's errors count only if its folder has changed.
+// ownErrors returns the head's isolated errors (see IsIsolated) that are blamed on the commits since the base. An
+// error is blamed on them in two cases:
+//   - Its team, topic or principal had no errors in the base. In an unusable base, every team counts as having errors.
+//   - Its team's folder has changed. Nobody can see the effect of a change to a folder that cannot be read.
 func ownErrors(base, head *Version) []diag.Diagnostic {
 	hadErrors := map[string]bool{}
 	for _, d := range lists.Filter(base.Diagnostics, IsIsolated) {

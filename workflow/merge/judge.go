@@ -24,7 +24,7 @@ type verdict int
 
 const (
 	done      verdict = iota + 1 // The cluster agrees with git.
-	conflicts                    // The change is never written. The reason is in change.conflict.
+	conflicts                    // The change is never written: it has a change.conflict, or is already held.
 	waits                        // The change stays pending, and has a Reason.
 	writes                       // The change goes into the plan.
 )
@@ -253,7 +253,8 @@ func (c *change) judgeACL(head *declarations, live *state.Snapshot) {
 func (c *change) judgeRevocation(now plans.OwnValue, head *declarations, live *state.Snapshot) {
 	isAlreadyRevoked := now == plans.Absent && c.expects(plans.Present)
 	switch {
-	case isAlreadyRevoked && len(c.implied(live.Access)) > 0: // The ACLs that it implied must still be revoked.
+	case isAlreadyRevoked && len(c.implied(live.Access)) > 0:
+		// The ACL is gone, but an ACL that it implies is left. For example, Read is revoked, and Describe is not.
 		c.verdict = writes
 	case head.implies(c.acl()): // Another declared ACL gives the same right, so this one can stay.
 		c.verdict = done

@@ -61,9 +61,10 @@ func refuseUnexpectedLosses(changes []*change, base, head *declarations, live *s
 	for _, limits := range writtenLimits(changes) {
 		if areBrokerDefaults := limits[0].Field == plans.FieldValue; areBrokerDefaults {
 			refuseUnexpectedDefaults(limits, live)
+			continue
 		}
 		t := live.Topic(topicOf(limits[0].Key))
-		if t == nil { // These are broker defaults, or the topic does not exist yet.
+		if t == nil { // The topic does not exist yet, so it has no records.
 			continue
 		}
 		transition := plans.NewConfigTransition(t, lists.Map(limits, (*change).configChange), inheritance)

@@ -128,9 +128,9 @@ func droppedNotes(keys []plans.Key) Notes {
 }
 
 // AddDrift adds notes about the differences that the plan p leaves alone. The argument drift is a plan for
-// the whole configuration. If the argument all is false, it adds only the undeclared ACLs of the principals
+// the whole configuration. Unless showsAll is true, AddDrift adds only the undeclared ACLs of the principals
 // that p changes.
-func (n *Notes) AddDrift(p, drift *plans.Plan, all bool) {
+func (n *Notes) AddDrift(p, drift *plans.Plan, showsAll bool) {
 	lastLabel := map[plans.Key]Label{}
 	for _, note := range *n {
 		lastLabel[note.Key] = note.Label
@@ -140,7 +140,7 @@ func (n *Notes) AddDrift(p, drift *plans.Plan, all bool) {
 		note := Note{Key: e.Key, Label: Drift, Reason: e.DescribeDifference(live, declared)}
 		isUndeclaredACL := e.ACL != nil && e.After == plans.Absent
 		isPartOfCreation := e.Change != nil && e.Change.Action == plans.Create && e.Field != plans.FieldExists
-		isWanted := all || (isUndeclaredACL && p.Scope.Has(e.Address))
+		isWanted := showsAll || (isUndeclaredACL && p.Scope.Has(e.Address))
 		if p.Scope.Covers(&e) || !isWanted {
 			continue
 		}
@@ -163,7 +163,7 @@ func (n *Notes) AddDrift(p, drift *plans.Plan, all bool) {
 	for _, d := range drift.Diagnostics {
 		key := plans.Key{Address: plans.Address(d.Address)}
 		isMergeNoteOfAddress := func(note Note) bool { return note.Address == key.Address && note.Label != Drift }
-		if all && IsIsolated(d) && !slices.ContainsFunc(*n, isMergeNoteOfAddress) {
+		if showsAll && IsIsolated(d) && !slices.ContainsFunc(*n, isMergeNoteOfAddress) {
 			*n = append(*n, Note{Key: key, Label: Drift, Reason: d.Summary})
 		}
 	}

@@ -60,7 +60,8 @@ func (pr *PullRequest) Review(makePlan Planner) *plans.Plan {
 	r.plan.Diagnostics = pr.withDiagnosticsOfFiles(r.plan)
 	// This comes after makePlan, so the plan still shows the broker defaults that must wait.
 	deferUnreadableLosses(changes, pr.Head, live)
-	released := r.releasedLosses(pr, changes, makePlan) // Earlier merges have left these pending. See review_pending.go.
+	// Correcting an error can let a pending change of an earlier merge delete records. See review_pending.go.
+	released := r.releasedLosses(pr, changes, makePlan)
 	r.listKeys(slices.Concat(changes, released))
 	r.warnOfClients(makePlan)
 	r.warnOfChanges(changes)
@@ -113,9 +114,12 @@ type reviewer struct {
 // The cluster may have the expected value at the time of the merge, so whoever reviews the pull request must
 // see the cost and the errors.
 //
-// The exception is a conflicting config that can delete records. No merge overwrites the unexpected value, so
-// planning from it would show a loss that cannot happen. lossOf uses the value in the base instead. Harmful
-// adoptions (see adoption.go) are not planned either.
+// These changes stay out of the plan:
+//   - A conflicting config that can delete records. No merge overwrites the unexpected value, so planning from it
+//     would show a loss that cannot happen. lossOf uses the value in the base instead.
+//   - A harmful adoption. See adoption.go.
+//   - A conflict about an ACL, about the existence of a topic, or about a topic that the snapshot lacks.
+//   - A revocation that waits because the snapshot does not show the ACL.
 func (r *reviewer) planAnyway(c *change) {
 	hasConflict := c.conflict != ""
 	conflictCanDeleteRecords := hasConflict && c.setsLimit()
@@ -123,11 +127,10 @@ func (r *reviewer) planAnyway(c *change) {
 		return
 	}
 	isPlainValue := c.Field == plans.FieldValue // A quota is an example.
-	isOfLiveTopic := !r.lacksTopic(c)
-	hasResourceToChange := isOfLiveTopic || isPlainValue
-	mayStopWaiting := c.verdict == waits && (c.target.isDeclared() || hasResourceToChange)
-	mayStopConflicting := hasConflict && hasResourceToChange && c.Field != plans.FieldExists
-	if mayStopWaiting || mayStopConflicting {
+	isSettingOfLiveTopic := !r.lacksTopic(c) && c.Field != plans.FieldExists
+	plansDespiteConflict := hasConflict && (isPlainValue || isSettingOfLiveTopic)
+	plansDespiteWaiting := c.verdict == waits && !c.revokes()
+	if plansDespiteConflict || plansDespiteWaiting {
 		c.verdict = writes
 		c.Closed = nil // For a replication factor, judgeFactor has closed the partitions that conflict. Open them again.
 	}

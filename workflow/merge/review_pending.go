@@ -16,7 +16,8 @@ import (
 // corrected, such as a failed policy or a broken folder. The pull request that corrects the error "releases" the loss:
 // its merge deletes the records, although its diff does not show that. This file finds such losses.
 
-// releasedLosses returns a change for each unchanged consent or deletion that the pull request can put into effect.
+// releasedLosses returns the losses that the pull request can release. It takes the result of outstandingLosses, and
+// keeps each loss for which the pull request corrects a broken declaration or removes an obstacle.
 func (r *reviewer) releasedLosses(pr *PullRequest, changes []*change, makePlan Planner) []*change {
 	isShown := map[plans.Address]bool{} // The review already lists the losses of a changed consent.
 	for _, c := range changes {

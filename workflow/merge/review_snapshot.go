@@ -70,9 +70,12 @@ func (pr *PullRequest) ReviewAfterJob(assumed *state.Snapshot, afterJob, beforeJ
 	return p
 }
 
-// uncertainErrors returns the errors of the review p that would not occur if one job applied the earlier merges
-// together with the pull request. The errors of a block that deletes records stay certain, so that it still needs
-// consent. The exception is a change that only restores the last applied value.
+// uncertainErrors returns the errors of the review p that occur only if the job for the earlier merges has already
+// run. To find them, it makes a second review, in which one job applies the earlier merges and the pull request. If a
+// block has errors in that review too, its errors are certain.
+//
+// A block that deletes records must still have consent, so its errors also count as certain. That does not apply
+// to a change back to the last applied value, such as a retention that goes from 1 day to 7 days and back to 1 day.
 func (pr *PullRequest) uncertainErrors(p *plans.Plan, beforeJob Planner) []diag.Diagnostic {
 	applied := pr.appliedDeclarations()
 	if applied == nil {

@@ -14,7 +14,7 @@ import (
 // that groups racks differently applies those rules again.
 //
 // Adding a rack or a site moves nothing, just as adding a broker moves nothing. The reason is that the new
-// brokers can join after the review's snapshot was taken, so the review could not show the copies.
+// brokers can join after the review's snapshot was taken, so the review could not show the copies to them.
 
 // followsSites reports whether a topic's rules spread its replicas evenly over the sites.
 func followsSites(r *config.Replicas) bool {

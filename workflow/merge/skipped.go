@@ -30,8 +30,8 @@ const maxSkipped = 200
 type Skipped struct {
 	// steps has the changes of each key from commit to commit, the oldest first.
 	steps map[plans.Key][]step
-	// last has the declarations of the head. A part with errors comes from the latest commit in which it had none,
-	// even a skipped one. The argument head of the methods below takes such a part from an applied commit instead.
+	// last has the declarations after the last step, which is the head. If a block has errors in the head, last has
+	// its newest valid version, even if that is from a skipped commit. See isHiddenByErrors.
 	last *declarations
 	// unread counts the commits that were beyond maxSkipped, or that would have cost too much.
 	unread int
@@ -101,21 +101,32 @@ func (s *Skipped) changes(others []*change, head *declarations, live *state.Snap
 	var skipped []*change
 	covered := coveredKeys(others)
 	for _, key := range slices.SortedFunc(maps.Keys(s.steps), plans.Key.Compare) {
-		isHiddenByErrors := differs(key, s.last, head) // The key's block has errors in the head.
-		// The merge that corrects the errors will apply a single step. Of several steps, one can have undone another.
-		awaitsRepair := isHiddenByErrors && len(s.steps[key]) == 1
+		// A single hidden step needs no note, because the merge that corrects the errors will apply it. Several steps
+		// are still checked. If one has undone another, that merge would miss the undone step.
+		awaitsRepair := s.isHiddenByErrors(key, head) && len(s.steps[key]) == 1
 		if covered[key] || awaitsRepair || isSettingOfMissingTopic(key, live) {
 			continue
 		}
-		if note := cmp.Or(s.missedUndo(key, head, live), s.withdrawn(key, covered, live)); note.Reason != "" {
-			st := s.lastStep(key)
-			st.record.Opened = now.UTC()
-			wasAllowACL := st.before.acl != nil && !st.before.acl.Deny
-			removesGrant := wasAllowACL && note.Own // For an ACL, only missedUndo sets Own.
-			skipped = append(skipped, skippedChange(st.record, note, removesGrant))
+		undoNote := s.missedUndo(key, head, live)
+		note := cmp.Or(undoNote, s.withdrawn(key, covered, live))
+		if note.Reason == "" {
+			continue
 		}
+		st := s.lastStep(key)
+		st.record.Opened = now.UTC()
+		wasAllowACL := st.before.acl != nil && !st.before.acl.Deny
+		isUndoMissed := undoNote.Reason != ""
+		removesGrant := wasAllowACL && isUndoMissed
+		skipped = append(skipped, skippedChange(st.record, note, removesGrant))
 	}
 	return skipped
+}
+
+// isHiddenByErrors reports whether errors in the head hide a skipped commit's change of a key. For example, a skipped
+// commit raises retention.ms, and the next commit breaks the topic's block. s.last then has the raised value. But
+// head has the old value, because a job replaces a broken block only by its version from an applied commit.
+func (s *Skipped) isHiddenByErrors(key plans.Key, head *declarations) bool {
+	return differs(key, s.last, head)
 }
 
 // lastStep returns the latest change of a key, which must have one.
@@ -155,7 +166,7 @@ func (s *Skipped) missedUndo(key plans.Key, head *declarations, live *state.Snap
 	if !c.isDue() || head.isCoveredByAbsentPrincipal(key) {
 		return Note{}
 	}
-	if differs(key, s.last, head) { // They can differ only if the key's block has errors in the head.
+	if s.isHiddenByErrors(key, head) {
 		return Note{}
 	}
 	// Judging has set c.Expected to the live value, so c.expects compares with the cluster. A live value that no

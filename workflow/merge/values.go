@@ -45,7 +45,7 @@ func (d *declarations) declaresAbsent(key plans.Key) bool {
 }
 
 // isRemovedWithBlock reports whether the change removes a plain value because its whole block was removed.
-// That is how a quota is removed. If the one broker_defaults block is removed, its values stay in the cluster.
+// That is how a quota is removed. In contrast, removing the broker_defaults block leaves its values in the cluster.
 func (c *change) isRemovedWithBlock() bool {
 	return isKnownValue(c.Key) && !c.target.isDeclared() && !entityOf(c.Key).Kind().IsSingle
 }

@@ -353,19 +353,19 @@ func (c *combination) addPrincipal(v *Version, p config.Principal) {
 		isRevoked := isAbsent && !acl.Deny
 		return c.versions.ofGrant(acl, block) == v && !isRevoked
 	})
-	// A case that does not return adds the block.
 	switch {
 	case p.Broken: // A block with errors is added only if no version can take its place.
 		if readable := c.versions.ofBlock(block); readable != nil {
 			c.use(readable, block.Team)
-			return
+		} else {
+			c.Principals = append(c.Principals, p)
 		}
 	case len(p.ACLs) > 0:
 		c.use(v, block.Team)
-	case v != c.versions.latest(): // An earlier block that fills in nothing is not needed.
-		return
+		c.Principals = append(c.Principals, p)
+	case v == c.versions.latest(): // A block without ACLs is needed only from the latest version.
+		c.Principals = append(c.Principals, p)
 	}
-	c.Principals = append(c.Principals, p)
 }
 
 // fallbackCommits returns the earlier versions that are still in use, for journal.Cursor.Behind.

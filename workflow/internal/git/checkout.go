@@ -143,6 +143,8 @@ func (c *Checkout) Uncommitted(ctx context.Context) (changed []string, err error
 	return changed, err
 }
 
+// isHidden reports whether a part of a path begins with a single dot. A name such as "..data" is not hidden, because
+// Kubernetes mounts files through it.
 func isHidden(name string) bool {
 	return slices.ContainsFunc(strings.Split(name, "/"), func(part string) bool {
 		return strings.HasPrefix(part, ".") && !strings.HasPrefix(part, "..")
@@ -356,7 +358,7 @@ func (c *Checkout) mergeBaseSaysNo(ctx context.Context, mergeBaseErr error, comm
 	return meansNo(mergeBaseErr) || slices.ContainsFunc(commits, isMissing)
 }
 
-// meansNo reports whether git has answered "no". It then exits with 1, and after most failures with 128.
+// meansNo reports whether git has answered "no". The exit code is 1 for "no", and 128 for most failures.
 func meansNo(err error) bool {
 	exit, ok := errors.AsType[*exec.ExitError](err)
 	if !ok || exit.ExitCode() != 1 {

@@ -82,9 +82,11 @@ func (h *History) HasMoved(ctx context.Context, commit, dir string) (bool, error
 	return found && dir != h.Dir, err
 }
 
-// EarlierLabel returns the label that the head's cluster block had in a directory of a commit, and reports
-// whether the block was there. A block of another directory counts only if it has left that directory, and has
-// kept its label or its id.
+// EarlierLabel looks for the head's cluster block in a directory of an earlier commit, and returns the label that the
+// block had there. For example, it returns "prod" if cluster "prod" has since been renamed to "prod-eu".
+//
+// If dir is the head's directory, config.Identities.Match finds the block. For any other dir, the block must have
+// moved: dir no longer has it in the head, and it has kept its label or its id.
 func (h *History) EarlierLabel(ctx context.Context, commit, dir string) (label string, found bool, err error) {
 	headBlocks := h.Latest.Desired.Identities
 	own := h.Latest.Desired.Identity()
@@ -180,6 +182,9 @@ func (h *History) Find(ctx context.Context, commit, lastApplied string) (dir str
 //   - possible if the lost block could be the head's under another label. Only a cluster_id would prove that.
 func (h *History) earlierDirs(ctx context.Context, commit string) (matching, possible []string, err error) {
 	candidates, err := h.otherChangedDirs(ctx, commit)
+	if err != nil {
+		return nil, nil, err
+	}
 	couldBeOwn := func(block config.Identity) bool {
 		return block.Label != "" && block.CouldBe(h.Latest.Desired.Identity())
 	}
@@ -200,7 +205,7 @@ func (h *History) earlierDirs(ctx context.Context, commit string) (matching, pos
 			possible = append(possible, dir)
 		}
 	}
-	return matching, possible, err
+	return matching, possible, nil
 }
 
 // otherChangedDirs returns the directories in which *.hcl files were modified or deleted since a commit.

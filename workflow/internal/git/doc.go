@@ -5,5 +5,6 @@
 // checkout.go finds commits, objects.go reads their files, and configuration.go evaluates them. In an
 // error of this package, the first line says what is wrong, and further lines say what to do.
 //
-// If git fails, or if a shallow checkout cannot show the answer, a function returns an error and never "no".
+// A function that cannot answer its question returns an error instead of false. That happens if git fails, or if a
+// shallow checkout lacks the commits that it needs.
 package git

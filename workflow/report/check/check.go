@@ -69,6 +69,7 @@ func Make(seen Observation, o Options) (*Report, error) {
 	deadReasons, deadWarnings := c.deadBrokerFindings()
 	reasons := slices.Concat(controller, c.missingBrokers(), deadReasons, quorumReasons, unreadReasons, partitions)
 	if seen.Snapshot.NotOffered.Replicas && len(stopping) > 0 {
+		// No stop can be judged without the replicas, so this reason replaces all others.
 		const summary = "The cluster does not list its replicas, so the effect of a stop is unknown"
 		reasons = []Finding{{Code: NotOffered, Summary: summary}}
 	}

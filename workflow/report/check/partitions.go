@@ -67,8 +67,8 @@ func (c checker) partitionFindings() (reasons, accepted []Finding) {
 	byCode := map[Code][]state.TopicPartition{}
 	for i := range c.Snapshot.Topics {
 		t := &c.Snapshot.Topics[i]
-		// If the cluster does not list its moves, a replica that a move is adding looks like one that lags. So a
-		// partition does not count as lagging there if as many replicas are in sync as the topic's factor asks for.
+		// If the cluster does not list its moves, a replica that a move is adding looks like one that lags. So compare
+		// with the topic's replication factor: if it is 3, a partition with 3 of 4 replicas in sync does not lag.
 		inferredFactor := 0 // It is 0 if the cluster lists its moves, or if the factor is unknown.
 		if c.Snapshot.Lacks(state.ListReassignmentsAPI) {
 			inferredFactor = c.Snapshot.HostedFactor(t)

@@ -82,7 +82,7 @@ const (
 	WouldBeUnderMinISR Code = "would_be_under_min_isr"
 	Lagging            Code = "lagging"
 	CannotSurvive      Code = "cannot_survive"   // The stop causes an outage even if all replicas are in sync.
-	TooFewReplicas     Code = "too_few_replicas" // A partition has fewer replicas than its min ISR, before Kafka 3.7.
+	TooFewReplicas     Code = "too_few_replicas" // A partition has fewer replicas than its min ISR (Kafka < 3.7 only).
 	Accepted           Code = "accepted"         // A partition cannot survive the stop, but Options.Accept has its topic.
 )
 

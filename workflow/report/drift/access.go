@@ -58,46 +58,46 @@ func (r *Report) AddUndeclaredAccess(d *config.Desired, s *state.Snapshot, targe
 	r.Principals = undeclaredPrincipals(d, s.Access)
 	for i := range r.Principals {
 		p := &r.Principals[i]
-		declaredIn, isDeclared := foldersOf[p.Principal]
-		p.Vital = p.Vital || isDeclared
-		isTargetedTeam := func(team string) bool {
-			return isTargeted(plans.AccessAddress(config.Grantee{Principal: p.Principal, Team: team}))
-		}
-		if isDeclared {
-			// The ACLs that reach a team leave Principals, so that none is listed there and as drift.
-			p.ACLs = r.addCrossTeamGrants(d, p, declaredIn, isTargetedTeam)
-		}
-		if !isTargetedTeam(p.Team) {
-			p.ACLs = nil // An entry without ACLs is dropped below.
+		if declaredIn, isDeclared := foldersOf[p.Principal]; isDeclared {
+			p.Vital = true
+			r.moveCrossTeamGrants(d, p, declaredIn, isTargeted)
 		}
 	}
-	r.Principals = slices.DeleteFunc(r.Principals, func(p UndeclaredPrincipal) bool { return len(p.ACLs) == 0 })
+	r.Principals = slices.DeleteFunc(r.Principals, func(p UndeclaredPrincipal) bool {
+		return len(p.ACLs) == 0 || !isTargeted(plans.AccessAddress(p.Grantee))
+	})
 	r.Drifted = r.hasDrift()
 }
 
-// addCrossTeamGrants adds drift for each of a principal's ACLs that reaches a targeted team. It returns the ACLs that
-// reach no team at all.
-func (r *Report) addCrossTeamGrants(
-	d *config.Desired, p *UndeclaredPrincipal, declaredIn []string, isTargetedTeam func(string) bool,
-) (remaining []state.ACL) {
+// moveCrossTeamGrants removes from p.ACLs each ACL that gives access to a team's resources. If the targets select
+// that team, it adds the ACL to r.Durable as drift. The argument declaredIn lists the folders that declare p.
+func (r *Report) moveCrossTeamGrants(
+	d *config.Desired, p *UndeclaredPrincipal, declaredIn []string, isTargeted func(plans.Address) bool,
+) {
+	isTargetedTeam := func(team string) bool {
+		return isTargeted(plans.AccessAddress(config.Grantee{Principal: p.Principal, Team: team}))
+	}
+	var remaining []state.ACL
 	for _, acl := range p.ACLs {
-		teams := teamsReachedBy(d, acl, p.Team, declaredIn)
+		teams := teamsExposedBy(d, acl, p.Team, declaredIn)
 		if len(teams) == 0 {
 			remaining = append(remaining, acl)
 			continue
 		}
-		// An ACL that reaches several teams is reported once, as drift of the first targeted team.
+		// An ACL that exposes several teams is reported once, as drift of the first targeted team.
 		if at := slices.IndexFunc(teams, isTargetedTeam); at >= 0 {
 			r.Durable = append(r.Durable, crossTeamGrant(acl, teams[at], p.Team))
 		}
 	}
-	return remaining
+	p.ACLs = remaining
 }
 
-// teamsReachedBy returns the teams to whose resources an undeclared ACL gives access. The argument owner is
-// the team that owns all resources of the ACL, or "". For a wider ACL, such as one on "*", the result leaves
-// out the teams whose own folders declare the ACL's principal.
-func teamsReachedBy(d *config.Desired, acl state.ACL, owner string, declaredIn []string) (teams []string) {
+// teamsExposedBy returns the teams whose resources an undeclared ACL gives access to.
+//
+// If one team owns all resources of the ACL, owner names that team, and it is the only result. Otherwise owner is "",
+// and the ACL's pattern is compared with each team's topics. The teams in declaredIn are skipped, because the
+// principal is their own. For example, if team shop declares User:shop, an ACL on "*" exposes team pay, but not shop.
+func teamsExposedBy(d *config.Desired, acl state.ACL, owner string, declaredIn []string) (teams []string) {
 	if owner != "" {
 		return []string{owner}
 	}
@@ -114,7 +114,7 @@ func teamsReachedBy(d *config.Desired, acl state.ACL, owner string, declaredIn [
 }
 
 // crossTeamGrant returns the drift item for an undeclared ACL that gives access to a team's resources. The
-// argument owner is the team whose folder can declare the ACL, or "" for the top folder.
+// argument owner is the team that owns all resources of the ACL. If it is "", only the top folder can declare the ACL.
 func crossTeamGrant(acl state.ACL, team, owner string) Item {
 	folder := "the top folder"
 	if owner != "" {

@@ -32,8 +32,8 @@ func imbalance(p *plans.Plan) []Item {
 		}
 	}
 	item := Item{Kind: Unbalanced, Detail: "the load is uneven; balancing would " + action}
-	// The balancing moves assume that the plan's other changes are made. If those shift the load, too, a command that
-	// only balances may find nothing to do, so it is not suggested.
+	// Suggest the balance command only if nothing else in the plan shifts load. The balancing moves assume that the
+	// plan's other changes are made, so a command that only balances might find nothing to do.
 	if !slices.ContainsFunc(p.Changes, shiftsLoadForOtherReason) {
 		item.Remedies = toFinish(phrase.BalanceCommand)
 	}

@@ -22,7 +22,7 @@ func servesOnlyBrokers(topic string, a *plans.Assignment) bool {
 }
 
 // onlyReordersFollowers reports whether an assignment keeps the brokers and the leader, as in [1 2 3] to [1 3 2].
-// A finished demotion can leave that to do, because it does not reorder the followers of a moving partition.
+// A plan can still have one after a demotion, because a demotion does not reorder the followers of a moving partition.
 func onlyReordersFollowers(a *plans.Assignment) bool {
 	return state.SameSet(a.Before, a.After) && a.Before[0] == a.After[0] && a.LeaderBefore == a.LeaderAfter
 }
@@ -87,10 +87,10 @@ func toFinish(command phrase.Command) []diag.Remedy {
 	return []diag.Remedy{{Purpose: "To finish", Command: command}}
 }
 
-// SuggestRepairs adds all dead brokers to the command that is suggested for each drain.
+// SuggestRepairs adds all dead brokers with an unfinished drain to the command that is suggested for each drain.
 //
-// The dead brokers thus share one command, which moves the most urgent partitions first. The drain of a live broker
-// needs them too: a move that keeps a replica on a dead broker would have to wait.
+// One command for all dead brokers can move the most urgent partitions first. The command for a live broker must
+// include the dead brokers too, because a move that keeps a replica on a dead broker would have to wait.
 func (r *Report) SuggestRepairs(d *config.Desired) {
 	isDrainWithCommand := func(item Item) bool { return item.Kind == Drain && item.Remedies != nil }
 	var dead []state.BrokerID
@@ -113,7 +113,7 @@ func (r *Report) SuggestRepairs(d *config.Desired) {
 func (r *Report) SuggestResume(stopped *plans.Plan) {
 	for i, item := range r.Durable {
 		isRepair := slices.ContainsFunc(item.Remedies, func(remedy diag.Remedy) bool { return remedy.Repairs })
-		canFinish := item.unmet == "" // Otherwise unmet says why no plan can finish it.
+		canFinish := item.unmet == ""
 		isPlainDrain := item.Kind == Drain && !isRepair
 		if isPlainDrain && canFinish && slices.Contains(stopped.Drains(), plans.BrokerAddress(*item.Broker)) {
 			r.Durable[i].Remedies = toFinish(phrase.ResumeCommand)

@@ -50,7 +50,7 @@ func differencesOf(p *plans.Plan) []Item {
 }
 
 // withUnmet returns items plus the differences that a plan cannot remove. It skips temporary differences and
-// the balance, since the report already has the health and the load of the cluster.
+// uneven load, because addFindings and imbalance report them.
 func withUnmet(items []Item, unmet []plans.Unmet) []Item {
 	for _, u := range unmet {
 		if u.State == plans.Temporary || u.Key == plans.BalanceKey {
@@ -82,7 +82,7 @@ func isCordonUnknown(p *plans.Plan, broker plans.Address) bool {
 // differenceOf returns the difference that an edit removes, or none if it is reported elsewhere.
 func differenceOf(e *plans.Edit) []Item {
 	item := Item{Topic: e.Topic()}
-	shouldExist := e.After == plans.Present // This is about a topic or a cordon.
+	shouldExist := e.After == plans.Present // Only the cases for a topic and for a cordon use this.
 	switch {
 	case e.Field == plans.FieldExists && shouldExist:
 		item.Kind, item.Detail = Missing, "the topic does not exist"

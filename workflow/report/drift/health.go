@@ -44,8 +44,10 @@ func (r *Report) addFindings(found []findings.Finding, s *state.Snapshot, scope 
 	}
 	var items []Item
 	for _, h := range healthKinds {
-		list := moving
-		if h.kind != InFlight {
+		var list []state.TopicPartition
+		if h.kind == InFlight {
+			list = moving
+		} else {
 			list = findings.PartitionsOf(found, h.code)
 		}
 		items = append(items, itemsByTopic(s, h.kind, h.text, list)...)

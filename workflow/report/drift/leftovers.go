@@ -68,8 +68,10 @@ func mayBeMoving(s *state.Snapshot) bool {
 }
 
 // leftoverThrottles returns the throttles of single brokers and topics, unless a move or a refill could need
-// them. Only a topic's list of throttled replicas counts as harmful, because it slows the recovery of those
-// replicas. The list "*" is an exception, since it is set on purpose. A broker's rate limits nothing without a list.
+// them.
+//
+// A topic's list of throttled replicas is harmful, because it slows the recovery of the listed replicas. The list "*"
+// does not count, since it is set on purpose. A broker's throttle rate is harmless: it limits only listed replicas.
 func leftoverThrottles(s *state.Snapshot) (items []Item) {
 	if mayBeMoving(s) || len(temporary.RefillThrottles(s)) > 0 {
 		return nil

@@ -17,8 +17,8 @@ func (r *Report) MarkInProgress(running *plans.Plan) {
 	}
 	for _, item := range work {
 		planned[item.changeKey()] = true
-		// Once most partitions have the new factor, a report lists the remaining ones as Placement. They are still
-		// part of this change.
+		// A change of the replication factor can also appear as Placement: once most partitions of the topic have the
+		// new factor, a report lists the remaining partitions as misplaced.
 		if item.Kind == ReplicationFactor {
 			planned[Item{Kind: Placement, Topic: item.Topic}.changeKey()] = true
 		}

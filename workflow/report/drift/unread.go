@@ -56,7 +56,7 @@ func mayHideDrift(s *state.Snapshot, u state.Unread) bool {
 	switch u.What {
 	case state.PartMetadata:
 		return true
-	// A denial does not count, because it is common to have rights only on the declared topics.
+	// Denied access to a topic does not count, because it is common to have rights only on the declared topics.
 	case state.PartTopic, state.PartTopicConfig:
 		mayBeDenial := u.Cause.IsDenial() || u.Cause == "" // An empty cause is unknown.
 		return !mayBeDenial

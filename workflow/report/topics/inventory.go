@@ -63,7 +63,7 @@ type Topic struct {
 	Readers []string `json:"readers,omitzero"`
 	// ManagedBy is the application that seems to manage the topic, by its name or its ACLs.
 	ManagedBy string `json:"managed_by,omitempty"`
-	// Details is set if Options.Globs has only the topic's name, unless Options.ByTeam is set.
+	// Details is set if the only glob in Options.Globs is this topic's exact name. It is nil with Options.ByTeam.
 	Details *Details `json:"details,omitempty"`
 }
 

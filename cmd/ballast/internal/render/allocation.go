@@ -127,7 +127,8 @@ func figureFacts(f *allocation.Figures) []layout.Fact {
 	}
 }
 
-// writeFigures compares the figures of both placements. It leaves out the rows for which neither has a text.
+// writeFigures compares the figures of both placements in a table. A row such as "replicas on dead brokers" is left out
+// if it is empty for both. Below the table, it sums up Kafka's random placements, if there are any.
 func writeFigures(t *layout.Writer, d *allocation.Document) {
 	if d.Kafka == nil && d.Ballast == nil {
 		return

@@ -195,7 +195,7 @@ func valueOr[T any](v *T, otherwise T) T {
 }
 
 // brokerTable returns the table of a plan's brokers. It leaves out the columns that would be empty for all
-// brokers. A narrow terminal also hides Optional columns, starting with the highest number.
+// brokers. A narrow terminal also hides Optional columns: Optional(6) first, and Optional(1) last.
 func brokerTable(list []plans.Broker) (t layout.Table) {
 	type row = plans.Broker
 	anyRow := func(has func(row) bool) bool { return slices.ContainsFunc(list, has) }

@@ -106,18 +106,17 @@ func writeGroup(t *layout.Writer, g *consumers.Group) {
 		t.Wrapped("  ", "Cannot read this group: "+g.Error+".")
 		return
 	}
-	// Each forecast has its own table of members. The next two cases write one for groups without a forecast.
-	// Share and streams groups never have a forecast, and their g.Now is nil, so at most one case applies.
 	isShareOrStreams := g.Type == state.ShareGroup || g.Type == state.StreamsGroup
-	if isShareOrStreams && len(g.Members) > 0 {
-		writePresentMembers(t, g)
-	}
-	if len(g.Forecasts) == 0 && g.Now != nil {
+	switch {
+	case len(g.Forecasts) > 0:
+		for i := range g.Forecasts {
+			writeForecast(t, g, &g.Forecasts[i])
+		}
+	case g.Now != nil:
 		writePresentMembers(t, g)
 		t.Line("  Now: %s.", spreadWords(*g.Now))
-	}
-	for i := range g.Forecasts {
-		writeForecast(t, g, &g.Forecasts[i])
+	case isShareOrStreams && len(g.Members) > 0:
+		writePresentMembers(t, g)
 	}
 	if len(g.Unassigned) > 0 {
 		t.Wrapped("  ", "Not read by any member: "+partitionRanges(t, g.Unassigned)+".")

@@ -25,7 +25,7 @@ func Drift(w io.Writer, r *drift.Report, o layout.Options) error {
 		for _, n := range r.UnreadWarnings {
 			writeNotice(t, n)
 		}
-		// r.Transient has all temporary differences. The outages among them get their own section.
+		// If many topics have the same temporary difference, Summarize merges them into one item.
 		transient := drift.Summarize(r.Transient, t.ShownCount(len(r.Transient), layout.FoldItems))
 		outages := lists.Filter(transient, drift.Item.IsOutage)
 		otherTransient := lists.Filter(transient, func(i drift.Item) bool { return !i.IsOutage() })

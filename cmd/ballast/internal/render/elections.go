@@ -9,7 +9,7 @@ import (
 )
 
 // Elections returns a line for each partition of the chosen topics that is not led by its preferred leader.
-// It sorts the lines into three lists:
+// It divides the lines into three lists:
 //   - electable: the preferred leader can be elected now.
 //   - blocked: the preferred leader is down or out of sync.
 //   - kept: the present leader stays, because the preferred one is demoted by leaders = false.

@@ -136,7 +136,7 @@ var routineKinds = []event.Kind{
 }
 
 // isRoutine reports whether an event is one of the many that a run emits for its partitions and throttles.
-// An event of the same kind that names neither is not routine, so routineLines does not limit it.
+// The event must have one of routineKinds, and must name at least one partition or throttle.
 func isRoutine(e event.Event) bool {
 	namesPartitionOrThrottle := len(e.Partitions)+len(e.Throttles) > 0
 	return slices.Contains(routineKinds, e.Kind) && namesPartitionOrThrottle
@@ -312,9 +312,9 @@ func progressWords(e event.Event) string {
 	return e.Message
 }
 
-// barWords returns the text beside the progress bar. It leaves out parts that do not fit into the
-// given columns, because a line that wraps cannot be redrawn in place. Earlier parts take priority, and the first
-// one is always kept.
+// barWords returns the text beside the progress bar. A line that wraps cannot be redrawn in place, so
+// barWords leaves out each part that would make the text wider than width. The most important part comes first, and
+// is always kept.
 func barWords(p *event.Progress, width int) string {
 	parts := []string{p.Delay(), p.Waiting()}
 	knowsTimeLeft := p.Left >= 0

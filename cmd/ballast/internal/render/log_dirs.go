@@ -16,8 +16,8 @@ import (
 
 // This file builds the tables of log dirs that plans and status reports show for brokers with several of them.
 
-func logDirMoveColumns(more ...layout.Column) []layout.Column {
-	return append([]layout.Column{layout.Right("broker"), layout.Left("partition"), layout.Left("log dir")}, more...)
+func logDirMoveColumns(extra ...layout.Column) []layout.Column {
+	return append([]layout.Column{layout.Right("broker"), layout.Left("partition"), layout.Left("log dir")}, extra...)
 }
 
 // planLogDirs returns two tables: a plan's moves between log dirs, and the log dirs of the brokers whose disk
@@ -128,8 +128,8 @@ func (d brokerDir) state() string {
 // logDirsOfMultiDirBrokers returns the log dirs of all brokers that have more than one.
 func logDirsOfMultiDirBrokers(r *status.Report) (dirs []brokerDir) {
 	for _, b := range r.Brokers {
-		for _, d := range b.LogDirs {
-			if len(b.LogDirs) > 1 {
+		if len(b.LogDirs) > 1 {
+			for _, d := range b.LogDirs {
 				dirs = append(dirs, brokerDir{broker: b.ID, LogDir: d})
 			}
 		}
@@ -156,7 +156,8 @@ func statusLogDirs(r *status.Report, o layout.Options) []layout.TitledTable {
 	dirs := layout.NewTable(layout.Right("broker"), layout.Left("log dir"), layout.Right("replicas").Optional(1),
 		layout.Right("free"), layout.Right("disk"), layout.Left("state"))
 	for _, d := range list {
-		if isContentUnknown := d.Replicas == nil; isContentUnknown {
+		isContentUnknown := d.Replicas == nil
+		if isContentUnknown {
 			dirs.Add(int32(d.broker), d.Path, "", "", "", d.state())
 		} else {
 			percent := percentUsed(d.usedAndTotal())

@@ -34,8 +34,8 @@ func noticesByTopic(p *plans.Plan) map[string][]diag.Diagnostic {
 // notices is like allNotices, but merges the notices that differ only in their topic.
 func notices(p *plans.Plan) []diag.Diagnostic { return MergeSimilar(allNotices(p)) }
 
-// labelRank orders notices by their label, which is one of noticeWords. Lower ranks come first.
-func labelRank(d diag.Diagnostic) int { return slices.Index(noticeWords, noticeWord(d)) }
+// labelRank orders notices by their label, which is one of noticeLabels. Lower ranks come first.
+func labelRank(d diag.Diagnostic) int { return slices.Index(noticeLabels, noticeLabel(d)) }
 
 // rankWithinLabel orders the notices that have the same label. Lower ranks come first.
 func rankWithinLabel(d diag.Diagnostic) int {
@@ -65,10 +65,10 @@ func severityClass(d diag.Diagnostic) string {
 	return "warning"
 }
 
-// noticeWords are the labels with which a notice can begin, the most severe first.
-var noticeWords = []string{"Error", "Deletes data", "Affects clients", "Warning"}
+// noticeLabels are the labels with which a notice can begin, the most severe first.
+var noticeLabels = []string{"Error", "Deletes data", "Affects clients", "Warning"}
 
-func noticeWord(d diag.Diagnostic) string {
+func noticeLabel(d diag.Diagnostic) string {
 	switch {
 	case d.Severity == diag.SeverityError:
 		return "Error"
@@ -113,7 +113,7 @@ func writeNotice(t *layout.Writer, d diag.Diagnostic) {
 	if d.Severity == diag.SeverityError {
 		colour = layout.Red
 	}
-	label := t.Paint(colour, noticeWord(d)+": ")
+	label := t.Paint(colour, noticeLabel(d)+": ")
 	t.Painted(layout.Plain, label, "  ", d.Summary+sourceSuffix(d.File, d.Line)+codeSuffix(d))
 	if d.Detail != "" {
 		t.Wrapped("  ", d.Detail)

@@ -28,7 +28,7 @@ var pageScript template.JS
 
 var pageTemplate = template.Must(template.New("page").Funcs(template.FuncMap{
 	"tone":  severityClass,
-	"word":  noticeWord,
+	"word":  noticeLabel,
 	"codes": codeSuffix,
 	"split": strings.Split,
 }).Parse(pageHTML))
@@ -214,14 +214,14 @@ func (d *pageData) addAssignment(a plans.Assignment) {
 	removed := state.Without(a.Before, a.After)
 	replaces := d.replacements(added, removed)
 	for _, to := range added {
-		n := figures{replicasAt: 1}
+		load := figures{replicasAt: 1}
 		if a.Bytes != nil {
-			n[bytesAt] = *a.Bytes / int64(len(added)) // a.Bytes is the total of all copies.
+			load[bytesAt] = *a.Bytes / int64(len(added)) // a.Bytes is the total of all copies.
 		}
 		if from, ok := replaces[to]; ok {
-			d.addFlow(flow{From: from, To: to}, n)
+			d.addFlow(flow{From: from, To: to}, load)
 		} else {
-			d.addFlow(flow{From: leader, To: to, Copy: true}, n)
+			d.addFlow(flow{From: leader, To: to, Copy: true}, load)
 		}
 	}
 	preferredBefore, preferredAfter := a.Before[0], a.After[0]
@@ -253,8 +253,11 @@ func (d *pageData) replacements(added, removed []state.BrokerID) map[state.Broke
 	unpaired := slices.Clone(removed)
 	for _, place := range []func(state.BrokerID) string{rack, site, anywhere} {
 		for _, to := range added {
-			i := slices.IndexFunc(unpaired, func(from state.BrokerID) bool { return place(from) == place(to) })
-			if _, paired := pairs[to]; !paired && i >= 0 {
+			if _, paired := pairs[to]; paired {
+				continue
+			}
+			inSamePlace := func(from state.BrokerID) bool { return place(from) == place(to) }
+			if i := slices.IndexFunc(unpaired, inSamePlace); i >= 0 {
 				pairs[to] = unpaired[i]
 				unpaired = slices.Delete(unpaired, i, i+1)
 			}

@@ -60,15 +60,14 @@ func sizeSuffix(bytes int64) string {
 // largestTopics is how many of the topics that copy most are shown on their own, instead of in a group.
 const largestTopics = 5
 
-// groupChanges groups similar changes. The list must come from sortedChanges. Each of the topics that copy
-// most gets a group of its own.
+// groupChanges groups similar changes, but gives each of the first few topics that copy data a group of its own.
+// The list must come from sortedChanges, which puts large copies before small ones.
 func groupChanges(sorted []plans.Change) [][]plans.Change {
 	shownAlone := 0
 	return lists.GroupBy(sorted, func(c plans.Change) string {
 		if shownAlone < largestTopics && copiedBytes(c.Assignments) > 0 {
 			shownAlone++
-			uniqueKey := strconv.Itoa(shownAlone)
-			return uniqueKey
+			return strconv.Itoa(shownAlone) // No other change gets this key, so the group has only this topic.
 		}
 		return similarityKey(c)
 	})
@@ -80,7 +79,7 @@ func withoutReorderings(changes []plans.Change) (out []plans.Change) {
 	for _, c := range changes {
 		if slices.ContainsFunc(c.Assignments, isReordering) {
 			c.Assignments = lists.Filter(c.Assignments, func(a plans.Assignment) bool { return !isReordering(a) })
-			if hasNothingLeft := len(c.Assignments)+len(c.Config) == 0; hasNothingLeft {
+			if len(c.Assignments) == 0 && len(c.Config) == 0 {
 				continue
 			}
 		}
@@ -152,9 +151,9 @@ func similarityKey(c plans.Change) string {
 	return fmt.Sprint(c.Action, valueWords(c), removesReplicas, movesLeaders)
 }
 
-// namesWithSizes returns the names of the topics of similar changes, each with the size of its copies. For a
-// single topic, or for topics that copy nothing, it leaves out the sizes and shortens runs of numbered names. The
-// function mark formats each name.
+// namesWithSizes returns the topic names of a group of similar changes, each formatted by mark.
+// If the group has several topics that copy data, each name gets the size of its copies: "orders (1.5 TB)".
+// Otherwise there are no sizes, and sequences of numbered names are shortened.
 func namesWithSizes(alike []plans.Change, mark func(name string) string) []string {
 	names := make([]string, len(alike))
 	for i, c := range alike {

@@ -66,7 +66,8 @@ func writeRevocations(t *layout.Writer, p *plans.Plan) {
 	}
 }
 
-// withoutListed drops a list if the pull request comment already shows all of its ACLs under "This merge changes".
+// withoutListed keeps a pull request comment from repeating ACLs. shown has the ACLs that the comment already has
+// under "This merge changes". An accessList is dropped if all of its ACLs are in shown.
 // Lists of DENY rules are always kept, so that the comment spells out their effect on access.
 func withoutListed(all []accessList, shown map[plans.Key]bool) []accessList {
 	needsLine := func(acl state.ACL) bool { return acl.Deny || !shown[plans.ACLKey(acl)] }
@@ -75,8 +76,8 @@ func withoutListed(all []accessList, shown map[plans.Key]bool) []accessList {
 
 // writeAccess writes lists of ACLs. It never shortens them, because one ACL can open or close the whole
 // cluster.
-func writeAccess(t *layout.Writer, lists []accessList, sign layout.Raw) {
-	for _, list := range lists {
+func writeAccess(t *layout.Writer, all []accessList, sign layout.Raw) {
+	for _, list := range all {
 		t.Line("  %s %s %s%s", sign, t.Paint(layout.Bold, list.who), list.verb, t.Paint(layout.Dim, list.place))
 		for _, acl := range list.acls {
 			t.Line("      %s", acl.String())
@@ -87,13 +88,13 @@ func writeAccess(t *layout.Writer, lists []accessList, sign layout.Raw) {
 
 // access writes the first few lists of ACLs. The rest appear in the details at the end of the pull request
 // comment.
-func (b *markdown) access(label string, lists []accessList) {
-	if len(lists) == 0 {
+func (b *markdown) access(label string, all []accessList) {
+	if len(all) == 0 {
 		return
 	}
-	for i, list := range lists {
+	for i, list := range all {
 		if i == markdownGroups || b.Len() > markdownHeadBytes {
-			b.line("- **%s** %s in the details", label, more(len(lists)-i, "principal"))
+			b.line("- **%s** %s in the details", label, more(len(all)-i, "principal"))
 			break
 		}
 		acls := truncateMessage(phrase.List("%s", list.acls))

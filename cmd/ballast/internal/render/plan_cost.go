@@ -23,16 +23,16 @@ import (
 // and failover. The full form also has the order of the steps.
 func costFacts(p *plans.Plan, isFull bool) (out []layout.Fact) {
 	if len(p.Steps) == 0 {
-		// The only fact to tell is why the plan does nothing although a broker is outside of the tolerance.
+		// A broker can be outside of the tolerance by too little to be worth a move. Say so, or the reader expects steps.
 		if len(negligibleMeasures(p.Balance)) > 0 {
 			return []layout.Fact{{Label: "Balance", Text: balanceWords(p.Balance)}}
 		}
 		return nil
 	}
 	add := func(label, text string) { out = append(out, layout.Fact{Label: label, Text: text}) }
-	// An empty plan can still have steps, such as waiting for running moves. It has no changes to show in their place.
+	// A plan without changes can still have steps, such as waiting for running moves. They are then all there is to show.
 	if isFull || p.Empty() {
-		add("Steps", stepsWords(withoutConfirmations(p.Steps)))
+		add("Steps", stepsWords(withoutRepeatedMoves(p.Steps)))
 	}
 	if p.Optimality.ReplicaCopies.Planned > 0 {
 		add("Copies", copiesWords(p)+crossRackWords(p.Estimate))
@@ -105,13 +105,14 @@ func gateWords(gates []string, a config.Apply) string {
 }
 
 // handoverWords returns a suffix that counts the handovers, or "". In a handover, a leader with too much to send
-// passes the leadership to another replica, which then sends the copy.
+// passes the leadership to another replica, which then sends the copy. The suffix follows a count of leaders, as in
+// "5 leaders move. 2 leave before their copies, so that more brokers send".
 func handoverWords(p *plans.Plan) string {
 	var handovers, leadersMovedTwice int
 	for _, c := range p.Changes {
 		for i := range c.Assignments {
 			a := &c.Assignments[i]
-			if handsOverBeforeCopy := a.Handover && a.Interim != nil; handsOverBeforeCopy {
+			if a.Handover && a.Interim != nil {
 				handovers++
 				leaderDuringCopy := a.Interim[0]
 				if leaderDuringCopy != a.LeaderAfter {
@@ -143,23 +144,27 @@ func lowerBoundWords(a plans.BoundedCount) string {
 	return ""
 }
 
-// withoutConfirmations leaves out the moves and elections that only confirm the result of a demotion. For example,
-// if a demotion reorders [1 2 3] to [2 3 1], a later step with the target [2 3 1] has nothing left to do.
-func withoutConfirmations(steps []plans.Step) (out []plans.Step) {
+// withoutRepeatedMoves leaves out the moves and elections whose work an earlier demotion has done, so that the work is
+// counted once. For example, after a demotion from [1 2 3] to [2 3 1], a move to [2 3 1] has nothing left to do.
+// A step that loses all of its moves is left out, too.
+func withoutRepeatedMoves(steps []plans.Step) (out []plans.Step) {
 	orderAfterDemotion := map[state.TopicPartition][]state.BrokerID{}
+	isRepeated := func(m plans.Move) bool { return slices.Equal(m.After, orderAfterDemotion[m.Key()]) }
 	for _, s := range steps {
-		if s.Kind == plans.Demote {
+		switch {
+		case s.Kind == plans.Demote:
 			for _, m := range s.Moves {
 				orderAfterDemotion[m.Key()] = m.After
 			}
-		} else if len(orderAfterDemotion) > 0 && len(s.Moves) > 0 {
-			hasWorkLeft := func(m plans.Move) bool { return !slices.Equal(m.After, orderAfterDemotion[m.Key()]) }
-			s.Moves = lists.Filter(s.Moves, hasWorkLeft)
-			if len(s.Moves) == 0 {
-				continue
+			out = append(out, s)
+		case len(orderAfterDemotion) == 0, len(s.Moves) == 0: // The step cannot repeat anything.
+			out = append(out, s)
+		default:
+			s.Moves = lists.Filter(s.Moves, func(m plans.Move) bool { return !isRepeated(m) })
+			if len(s.Moves) > 0 {
+				out = append(out, s)
 			}
 		}
-		out = append(out, s)
 	}
 	return out
 }
@@ -170,7 +175,8 @@ func takeoverWords(p *plans.Plan) string {
 	for _, c := range p.Changes {
 		for i := range c.Assignments {
 			a := &c.Assignments[i]
-			if cancelsRunningMove := a.Origin != nil; cancelsRunningMove {
+			cancelsRunningMove := a.Origin != nil
+			if cancelsRunningMove {
 				replaced = append(replaced, partitionName(c.Topic, a.Partition))
 			} else if a.Retargets {
 				retargeted = append(retargeted, partitionName(c.Topic, a.Partition))
@@ -333,13 +339,13 @@ func crossRackWords(e plans.Estimate) string {
 
 // writableWords says when the partitions that refuse writes accept them again.
 func writableWords(e plans.Estimate) string {
-	about := "about"
+	qualifier := "about"
 	if e.UnknownSizes > 0 {
-		about = "at least"
+		qualifier = "at least"
 	}
 	partitions := english.Plural(e.Unwritable, "partition that refuses", "partitions that refuse")
 	return fmt.Sprintf("Apply first repairs %s writes with acks=all. Writes work again after %s %s",
-		partitions, about, formatSeconds(e.WritableSeconds))
+		partitions, qualifier, formatSeconds(e.WritableSeconds))
 }
 
 // copiesWords says how many replicas a plan copies. The proven minimum covers only the placement rules, so it

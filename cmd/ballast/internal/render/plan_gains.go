@@ -30,7 +30,7 @@ const (
 type gain struct {
 	broker int32
 	// weight ranks the gains of different brokers. It is 0 if no figure rises notably.
-	// Each rise is divided by its limit, so that rises of bytes, leaders and disk use can be compared.
+	// It is the highest result of diskWeight and quantity.weight, which put all figures on the same scale.
 	weight float64
 	// words has the figures, such as "29 -> 59 GB, disk 71 -> 82 %".
 	words string
@@ -110,8 +110,8 @@ func newQuantity(brokers []plans.Broker, minRise float64, of func(plans.Load) in
 	return q
 }
 
-// weight returns a broker's rise in units of notableShare, or 0 if the rise is not notable. For example, a rise from
-// 100 to 150 GB is 50 %, and has the weight 2.
+// weight scores how much a broker gains, or returns 0 if the rise is not notable. Each 25 % (notableShare) of growth
+// counts as 1. For example, a broker of average size that grows from 100 to 150 GB has the weight 2.
 func (q quantity) weight(b plans.Broker) float64 {
 	before := float64(q.of(b.Before))
 	rise := float64(q.of(b.After)) - before
@@ -126,7 +126,8 @@ func (q quantity) weight(b plans.Broker) float64 {
 	return rise / (notableShare * base)
 }
 
-// diskWeight returns the rise of a broker's disk use in units of notableDiskPoints, or 0 if it is smaller or unknown.
+// diskWeight scores the rise of a broker's disk use, or returns 0 if the rise is unknown or not notable. Each 5
+// percentage points (notableDiskPoints) count as 1, so a rise from 70 to 80 % has the weight 2.
 func diskWeight(b plans.Broker) float64 {
 	before, after := b.Before.DiskPercent, b.After.DiskPercent
 	if before == nil || after == nil {

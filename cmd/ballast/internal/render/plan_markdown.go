@@ -20,8 +20,10 @@ import (
 // A pull request comment has an overview, followed by collapsed details. These limits keep the overview
 // short.
 const (
+	// markdownNotices is how many notices the overview shows.
 	markdownNotices = 12
-	markdownGroups  = 12
+	// markdownGroups is how many entries the overview shows in each list of topics, ACLs or values.
+	markdownGroups = 12
 	// maxMessageLength is counted in characters.
 	maxMessageLength = 400
 
@@ -45,12 +47,15 @@ func Markdown(w io.Writer, p *plans.Plan, now time.Time) error {
 	b.line("<!-- ballast-plan %s -->", truncateMessage(p.Cluster.ID+" "+p.Cluster.Name))
 	b.line("### %s: %s\n", truncateMessage(cmp.Or(p.Cluster.Name, p.Cluster.ID, "ballast")), truncateMessage(planTitle(p)))
 	b.reviewedBlocks(p)
-	listed := b.reviewedKeys(p) // This writes the list "This merge changes". Its ACLs need no second mention.
+
+	// The list "This merge changes" comes first. The sections after it add what the list does not cover.
+	listed := b.reviewedKeys(p)
 	revocations, grants := accessLists(p)
+	revocations = withoutListed(revocations, listed.revocations)
 	grants = withoutListed(grants, listed.grants)
-	b.access("Revokes from", withoutListed(revocations, listed.revocations))
+	b.access("Revokes from", revocations)
 	b.access("Grants to", grants)
-	if !keysExplainPlan(p) { // The plan has work that the list "This merge changes" does not cover.
+	if !keysExplainPlan(p) {
 		b.values(p)
 		b.overview(p)
 	}
@@ -65,23 +70,32 @@ func Markdown(w io.Writer, p *plans.Plan, now time.Time) error {
 	if words := outsideWords(p, layout.Options{}); words != "" {
 		b.line("%s\n", words)
 	}
-	foot := originLine(p) + "\n</details>\n\n" + ageLine(p.Cluster.TakenAt, now)
+
 	b.WriteString("<details><summary>Details</summary>\n\n")
+	footer := originLine(p) + "\n</details>\n\n" + ageLine(p.Cluster.TakenAt, now)
 	if !p.Empty() || b.hasOmittedNotices {
-		// The details leave out the parts that the comment already has in full.
-		rest := *p
-		rest.Review = nil
-		rest.Outside = plans.Outside{}
-		var details bytes.Buffer
-		if err := textWithGrants(&details, &rest, grants, layout.Options{Width: 120}); err != nil {
+		bytesLeft := layout.MarkdownLimit - b.Len() - len(footer)
+		if err := b.details(p, grants, bytesLeft); err != nil {
 			return err
 		}
-		const margin = 100 // These bytes are for the word "text" and the line breaks around the code block.
-		room := layout.MarkdownLimit - b.Len() - len(foot) - margin
-		b.WriteString(layout.Fenced("text", details.String(), room, toSeeWholePlan) + "\n")
 	}
-	_, err := io.WriteString(w, b.String()+foot)
+	_, err := io.WriteString(w, b.String()+footer)
 	return err
+}
+
+// details writes the text form of a plan as a code block, cut to fit into maxBytes. It shows only the given grants.
+func (b *markdown) details(p *plans.Plan, grants []accessList, maxBytes int) error {
+	// Leave out the parts of the plan that the comment already has.
+	rest := *p
+	rest.Review = nil
+	rest.Outside = plans.Outside{}
+	var text bytes.Buffer
+	if err := textWithGrants(&text, &rest, grants, layout.Options{Width: 120}); err != nil {
+		return err
+	}
+	const margin = 100 // These bytes are for the word "text" and the line breaks around the code block.
+	b.WriteString(layout.Fenced("text", text.String(), maxBytes-margin, toSeeWholePlan) + "\n")
+	return nil
 }
 
 // originLine identifies the program, the plan, the files and the cluster, as far as they could be read.
@@ -135,7 +149,7 @@ func (b *markdown) notices(list []diag.Similar) {
 		}
 		// Keep the line breaks, because a remedy ends with text for the user to copy.
 		lines := lists.Map(strings.Split(text, "\n"), layout.EscapeMarkdown)
-		b.line("- **%s:** %s", noticeWord(d.Diagnostic), layout.Raw(strings.Join(lines, "<br>")))
+		b.line("- **%s:** %s", noticeLabel(d.Diagnostic), layout.Raw(strings.Join(lines, "<br>")))
 	}
 	if len(list) > 0 {
 		b.line("")

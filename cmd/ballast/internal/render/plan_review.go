@@ -166,8 +166,8 @@ func keyWords(keys []plans.KeyChange) string {
 	), ", ")
 }
 
-// reviewWarningWords returns the warnings that belong in a title. A pull request can cause these warnings even if it
-// changes nothing in the cluster.
+// reviewWarningWords returns the warnings that belong in a title. Without them, a pull request that causes one
+// of these warnings but changes nothing in the cluster could get the title "no changes".
 func reviewWarningWords(p *plans.Plan) (words []string) {
 	for _, d := range p.Diagnostics {
 		switch d.Code {

@@ -35,9 +35,10 @@ const includingWork = true
 // other work on topics, for a view that does not show them elsewhere.
 func summary(p *plans.Plan, withWork bool) string {
 	comparesOnlyAPart := p.Scope.Limited || p.Review != nil
+	editedKeys := shownKeys(p) // These are the settings that a pull request changes in the files.
+	mergeDeletesData := slices.ContainsFunc(p.ReviewedKeys(), func(k plans.KeyChange) bool { return k.Loss != "" })
 	var line string
 	// All cases after the first explain a plan that changes nothing in the cluster, the most important reason first.
-	// ReviewedKeys and shownKeys return the settings that a pull request changes in the files.
 	switch {
 	case !p.Empty():
 		line = "Plan: " + totals(p, withWork)
@@ -45,13 +46,13 @@ func summary(p *plans.Plan, withWork bool) string {
 		line = "Plan: nothing could be planned."
 	case p.LeavesLostReplicas():
 		line = "Plan: no lost replica can be repaired now. Read the warning about disk space."
-	case slices.ContainsFunc(p.ReviewedKeys(), func(k plans.KeyChange) bool { return k.Loss != "" }):
-		line = "Plan: " + keyWords(shownKeys(p)) + ". The merge can delete data."
-	case len(shownKeys(p)) > 0 && p.Cluster.TakenAt == "": // No cluster was read.
-		line = "Plan: " + keyWords(shownKeys(p)) + "."
-	case len(shownKeys(p)) > 0:
+	case mergeDeletesData:
+		line = "Plan: " + keyWords(editedKeys) + ". The merge can delete data."
+	case len(editedKeys) > 0 && p.Cluster.TakenAt == "": // No cluster was read.
+		line = "Plan: " + keyWords(editedKeys) + "."
+	case len(editedKeys) > 0:
 		line = "Plan: no changes to the cluster, which already matched when it was read. " +
-			"The new files " + keyWords(shownKeys(p)) + "."
+			"The new files " + keyWords(editedKeys) + "."
 	case len(changedBlocks(p)) > 0:
 		line = "Plan: " + blockWords(changedBlocks(p)) + ". The cluster does not change."
 	case len(p.Steps) > 0 && len(p.InFlight) > 0:
@@ -63,7 +64,7 @@ func summary(p *plans.Plan, withWork bool) string {
 	case p.HasUnread():
 		line = "No changes in the parts that could be read."
 	case comparesOnlyAPart && p.Summary.TopicsUnchanged == 0:
-		// unchangedWords would say that no topics are declared, but they may only be outside of the scope.
+		// unchangedWords would say "No topics are declared", but there can be declared topics outside of the scope.
 		line = "No changes."
 	default:
 		line = "No changes. " + unchangedWords(p.Summary)
@@ -74,11 +75,11 @@ func summary(p *plans.Plan, withWork bool) string {
 	if p.CreatesJournal {
 		line += fmt.Sprintf(" The run will create topic %q for the journal.", p.Journal.Topic)
 	}
-	return line + outlook(p)
+	return line + refusalSuffix(p)
 }
 
-// outlook returns a suffix that says that apply would refuse the plan or leave something out, or "" if it would not.
-func outlook(p *plans.Plan) string {
+// refusalSuffix says that apply would refuse the plan or leave out a part of it. Otherwise, it returns "".
+func refusalSuffix(p *plans.Plan) string {
 	switch {
 	case !p.CanApply():
 		errors := len(lists.Filter(notices(p), diag.IsError))
@@ -147,8 +148,8 @@ func countTopicsLosingData(p *plans.Plan) int {
 	return len(losing)
 }
 
-// workWords describes the work on existing topics. The argument size is a suffix with the size of all copies,
-// or "".
+// workWords describes the work on existing topics. The argument size follows the number of copies, as in
+// "copies 3 replicas (2 GB)". It can be "".
 func workWords(s plans.Summary, size string) []string {
 	return NonEmpty(
 		CountIfAny("copies %s"+size, s.ReplicasAdded, "replica"),

@@ -52,7 +52,7 @@ func textWithGrants(w io.Writer, p *plans.Plan, grants []accessList, o layout.Op
 			writeAccess(t, grants, t.Paint(layout.Green, "+"))
 			writeValues(t, p, harmlessValues)
 			writeChanges(t, harmless)
-			// The line below continues the list of changes, so it needs a list. With -full, the list has these topics.
+			// This line ends the list of changes, if there is one. With -full, the list already has the reordered topics.
 			if n := onlyReorderedTopics(p); n > 0 && len(changes) > 0 && !o.Full {
 				t.Line("  … %s with only a new order of followers", more(n, "topic"))
 				t.Blank()
@@ -94,6 +94,9 @@ func writePlanNotices(t *layout.Writer, p *plans.Plan) {
 
 // writeChanges writes changes in detail up to a limit, and the rest as one entry for each group of similar
 // changes. New topics are shown in detail only with -full, because they put nothing at risk.
+//
+// A large plan shows in detail only the topics that copy most, and a few examples of each kind of change. The list
+// must be in the order of sortedChanges, which puts the largest copies first.
 func writeChanges(t *layout.Writer, list []plans.Change) {
 	var rest []plans.Change
 	seenOfKind := map[string]int{} // This counts the changes so far by their similarityKey.
@@ -102,10 +105,10 @@ func writeChanges(t *layout.Writer, list []plans.Change) {
 	for _, c := range list {
 		kind := similarityKey(c)
 		seenOfKind[kind]++
-		// A large plan shows only a few examples of each kind in detail, and the topics that copy most.
 		isExample := seenOfKind[kind] <= layout.FoldSimilar && shown < layout.FoldTopics
-		isLargest := shown < largestTopics && copiedBytes(c.Assignments) > 0 // The list has the largest copies first.
-		hasRoom := !isLargePlan || isExample || isLargest
+		isAmongFirstShown := shown < largestTopics
+		isAmongLargestCopies := isAmongFirstShown && copiedBytes(c.Assignments) > 0
+		hasRoom := !isLargePlan || isExample || isAmongLargestCopies
 		if t.Full || (c.Action == plans.Update && hasRoom) {
 			shown++
 			writeChange(t, c, nil, isLargePlan)
@@ -113,7 +116,12 @@ func writeChanges(t *layout.Writer, list []plans.Change) {
 			rest = append(rest, c)
 		}
 	}
-	groups := lists.GroupBy(rest, similarityKey)
+	writeChangeGroups(t, rest)
+}
+
+// writeChangeGroups writes one entry for each group of similar changes, up to a limit.
+func writeChangeGroups(t *layout.Writer, list []plans.Change) {
+	groups := lists.GroupBy(list, similarityKey)
 	for i, g := range groups {
 		if i == layout.FoldKinds {
 			t.Line("  … %s; use -full to see all", moreTopics(slices.Concat(groups[i:]...)))
@@ -169,8 +177,8 @@ func writeChange(t *layout.Writer, c plans.Change, losses []diag.Diagnostic, sho
 		t.Wrapped("        ", inEffectWords(c.InEffect))
 	}
 	bytes := copiedBytes(c.Assignments)
-	hasTotal := bytes > 0 && len(c.Assignments) > 1
-	if showsTotal && hasTotal {
+	changesSeveralPartitions := len(c.Assignments) > 1
+	if showsTotal && changesSeveralPartitions && bytes > 0 {
 		t.Line("      copies %s in total", phrase.Bytes(bytes))
 	}
 	writeAssignments(t, c)

@@ -79,7 +79,8 @@ func withoutMarkup(text string) string {
 	return strings.ReplaceAll(text, "**", "")
 }
 
-// withPathOfPage turns a link from the reference into its text, followed by the page's path in the repository.
+// withPathOfPage rewrites a link to another page as its text and the page's path in the repository. For example,
+// "[apply](cli.md#apply)" becomes "apply (docs/reference/cli.md)".
 func withPathOfPage(link string) string {
 	parts := linkToPage.FindStringSubmatch(link)
 	text, file := parts[1], parts[2]

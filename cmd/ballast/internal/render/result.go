@@ -28,8 +28,8 @@ import (
 func Result(w io.Writer, r apply.Result, o layout.Options) error {
 	return layout.Write(w, o, func(t *layout.Writer) {
 		done := countWords(r.Counts)
-		// A run can write nothing itself, and only wait for the moves that an earlier run has started.
 		foundChangesInPlace := r.Already != plans.Summary{}
+		// Some runs change nothing themselves, and only wait for the moves that an earlier run has started.
 		onlyAwaitedMoves := r.Moves.Done > 0 && len(r.Applied) == 0 && !foundChangesInPlace
 		// A run that has carried out all steps (r.Finished) is still incomplete if some declared changes are missing.
 		isIncomplete := r.Exit != apply.ExitDone
@@ -150,7 +150,8 @@ func writeRemainder(t *layout.Writer, indent string, r apply.Result) {
 	}
 }
 
-// referringToErrors returns a copy of the entries, in which no reason repeats an error of the plan.
+// referringToErrors returns a copy of the entries. A reason that repeats an error of the plan is replaced with
+// "see its error above".
 func referringToErrors(entries []plans.Unmet, p *plans.Plan) []plans.Unmet {
 	return lists.Map(entries, func(u plans.Unmet) plans.Unmet {
 		isRepeated := func(d diag.Diagnostic) bool { return diag.IsError(d) && d.Summary == u.Reason }
@@ -337,8 +338,8 @@ func writeNotDone(t *layout.Writer, title string, items []apply.Left, shownReaso
 
 // haveSameRemedies reports whether the remedies of two items read the same.
 func haveSameRemedies(a, b apply.Left) bool {
-	const noSentences = ""
-	return diag.Text(noSentences, a.Remedies) == diag.Text(noSentences, b.Remedies)
+	const noMessage = ""
+	return diag.Text(noMessage, a.Remedies) == diag.Text(noMessage, b.Remedies)
 }
 
 func notDoneWords(t *layout.Writer, item apply.Left) string {

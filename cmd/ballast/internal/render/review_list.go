@@ -77,14 +77,16 @@ func withCosts(lines []changeLine, p *plans.Plan) (out []changeLine) {
 		var cost plans.Work
 		var caused []plans.Edit
 		for _, k := range line.keys {
-			if w := work[k.Address]; w != nil && lastLine[k.Address] == i {
+			isLastLineOfBlock := lastLine[k.Address] == i
+			if w := work[k.Address]; w != nil && isLastLineOfBlock {
 				cost.Copies += w.Copies
 				cost.Bytes += w.Bytes
 				caused = append(caused, editsByCause[k.Address]...)
 			}
 		}
 		words := costWords(cost, caused)
-		if len(line.keys) == 1 { // Effects do not add up like costs, so a line that groups several keys has none.
+		// An effect, such as the settings of a new topic, belongs to one block. A line for several keys shows only costs.
+		if len(line.keys) == 1 {
 			words = append(words, effectWords(caused)...)
 		}
 		out = append(out, line)
@@ -95,7 +97,8 @@ func withCosts(lines []changeLine, p *plans.Plan) (out []changeLine) {
 	return out
 }
 
-// costWords describes the copies that cost counts, and the removals, leader moves and new partitions among the edits.
+// costWords describes copies, removals, leader moves and new partitions. It takes the copies from the argument cost,
+// and counts the other work in the edits.
 func costWords(cost plans.Work, edits []plans.Edit) []string {
 	var counts plans.Summary
 	counts.Add(slices.Values(edits))
@@ -143,25 +146,29 @@ func changedRules(k *plans.KeyChange) (words []string) {
 	return words
 }
 
-// ruleAttributes decodes the rules in a KeyChange, and returns the value of each attribute as HCL. The text is a JSON
-// object. If the rules name a broker class, the text is `{RULES} with {CLASS}`, and the attributes of the class get
-// the prefix "class.".
+// ruleAttributes returns the attributes of a replicas or leaders block, with their values as HCL. The argument is the
+// Before or After of a KeyChange, which has the block as a JSON object. If the block names a broker class, a second
+// object follows: `{BLOCK} with {CLASS}`. The attributes of the class get the prefix "class.".
 func ruleAttributes(rules string) map[string]string {
 	attributes := map[string]string{}
-	for _, prefix := range []string{"", "class."} {
-		var object map[string]any
-		decoder := json.NewDecoder(strings.NewReader(rules))
-		decoder.UseNumber()
-		if decoder.Decode(&object) != nil {
-			break
-		}
-		for name, value := range object {
-			attributes[prefix+name] = asHCL(value)
-		}
-		afterObject := rules[decoder.InputOffset():]
-		rules = strings.TrimPrefix(afterObject, " with ")
-	}
+	afterBlock := decodeAttributes(attributes, "", rules)
+	decodeAttributes(attributes, "class.", strings.TrimPrefix(afterBlock, " with "))
 	return attributes
+}
+
+// decodeAttributes decodes the JSON object at the start of a text, and adds its fields to attributes with a prefix.
+// It returns the text after the object, or "" if there is no valid object.
+func decodeAttributes(attributes map[string]string, prefix, text string) (rest string) {
+	var object map[string]any
+	decoder := json.NewDecoder(strings.NewReader(text))
+	decoder.UseNumber()
+	if err := decoder.Decode(&object); err != nil {
+		return ""
+	}
+	for name, value := range object {
+		attributes[prefix+name] = asHCL(value)
+	}
+	return text[decoder.InputOffset():]
 }
 
 // asHCL writes a decoded JSON value on one line.

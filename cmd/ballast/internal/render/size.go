@@ -69,7 +69,7 @@ func inRacks(n int) string {
 	return " in " + phrase.Count(n, "rack")
 }
 
-// needWords describes each need, by its code. If a need has a rate, its words are a format for that rate.
+// needWords describes each need, by its code. A %s stands for the rate of the need.
 var needWords = map[string]string{
 	"producers": "producers, at %s/s per partition",
 	"consumers": "consumers, at %s/s per partition",

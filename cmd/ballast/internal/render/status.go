@@ -62,7 +62,7 @@ func writeStatus(w io.Writer, d *status.Report, o layout.Options, progressLast b
 	})
 }
 
-// writeCauses writes the name of the cluster with the worst cause of its problems, and then the other causes.
+// writeCauses writes a headline with the cluster's name and the worst cause of its problems. The other causes follow.
 func writeCauses(t *layout.Writer, d *status.Report) {
 	name := "Cluster " + quoteIfNeeded(cmp.Or(d.ClusterName, d.ClusterID))
 	causes := d.Findings[:d.Causes] // The findings begin with the root causes, and d.Causes counts them.
@@ -159,7 +159,8 @@ func findingNotices(d *status.Report, o layout.Options) []diag.Diagnostic {
 	}
 	out := slices.Clone(afterCauses)
 	for i, f := range out {
-		if list := partitions[f.Code]; len(list) > layout.FoldNames { // The finding itself names a shorter list in full.
+		// Up to FoldNames partitions are already named in the finding itself.
+		if list := partitions[f.Code]; len(list) > layout.FoldNames {
 			out[i].Detail += "\nAll of them: " + o.List(partitionNames(list))
 		}
 	}

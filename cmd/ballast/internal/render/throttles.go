@@ -57,7 +57,8 @@ func throttleTable(o layout.Options, r *status.Report) layout.Table {
 
 // throttledResources names the brokers or topics that have a throttle, or counts them.
 func throttledResources(o layout.Options, same []temporary.Throttle) string {
-	areFewEnoughToName := o.ShownCount(len(same), 1) == len(same) // This allows two names, or all with -full.
+	// ShownCount allows one item over its limit, so up to two resources are named. With -full, all are.
+	areFewEnoughToName := o.ShownCount(len(same), 1) == len(same)
 	switch {
 	case areFewEnoughToName:
 		return phrase.Fold(same, len(same), func(t temporary.Throttle) string { return Resource(t.Resource) })

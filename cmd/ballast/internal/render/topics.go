@@ -34,10 +34,11 @@ func Topics(w io.Writer, r *topics.Report, o layout.Options) error {
 			writeTopicDetails(t, r.Topics[0].Details)
 		}
 		sum := topics.Sum(r.Topics)
-		if len(r.Topics) > 0 && lists.All(r.Topics, func(t topics.Topic) bool { return t.Writes == nil }) {
-			notes = append(notes, "Traffic is unknown.")
-		} else if len(r.Topics) > 0 {
+		isTrafficKnown := slices.ContainsFunc(r.Topics, func(topic topics.Topic) bool { return topic.Writes != nil })
+		if isTrafficKnown {
 			notes = append(notes, NonEmpty(trafficNote(r.TrafficSeconds, sum.Approximate))...)
+		} else if len(r.Topics) > 0 {
+			notes = append(notes, "Traffic is unknown.")
 		}
 		leftOut := CountIfAny("Left out: %s whose traffic is not known for the whole period.", r.Unmeasured, "topic")
 		for _, note := range append(notes, NonEmpty(leftOut)...) {

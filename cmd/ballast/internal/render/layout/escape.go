@@ -145,7 +145,8 @@ func Fenced(language, text string, maxBytes int, toSeeAll string) string {
 func FencedLines(language string, lines []string, maxBytes int, toSeeAll string) (block string, isComplete []bool) {
 	block, kept := fenced(language, strings.Join(lines, "\n"), maxBytes, toSeeAll)
 	for i, line := range lines {
-		isKept := i < kept // A kept line is still incomplete if fenced has shortened its backticks.
+		isKept := i < kept
+		// A kept line is still incomplete if fenced has shortened its backticks.
 		isComplete = append(isComplete, isKept && !manyBackticks.MatchString(line))
 	}
 	return block, isComplete

@@ -106,7 +106,7 @@ func (o Options) Paint(s Style, text string) Raw {
 type Writer struct {
 	Options
 	w *bufio.Writer
-	// repairs has the text of the remedies already written that rebuild lost replicas. Remedies does not repeat them.
+	// repairs has the text of each written remedy that has Repairs set, so that Remedies does not repeat it.
 	repairs []string
 }
 
@@ -188,8 +188,8 @@ func (t *Writer) Painted(s Style, firstPrefix Raw, nextPrefix, message string) {
 	}
 }
 
-// ShownCount returns how many of n items are shown. A single item over the limit is shown,
-// because "1 more" would take as much space.
+// ShownCount returns how many of n items are shown. A list that is only one item over the limit is shown whole,
+// because "1 more" would take as much space as that item.
 func (o Options) ShownCount(n, limit int) int {
 	if o.Full || n <= limit+1 {
 		return n
