@@ -18,6 +18,7 @@ import (
 	"ballast/planner/plans"
 	"ballast/state"
 	"ballast/state/sandbox"
+	"ballast/workflow/report/status"
 )
 
 func TestWhichPlansMeasureTraffic(t *testing.T) {
@@ -171,6 +172,14 @@ func TestALocalJournalInPlaceOfTheTopicCannotTellWhoHasStartedAMove(t *testing.T
 		inFlight := Plan(t.Context(), ws.Options).Plan.InFlight
 		if len(inFlight) != 1 || inFlight[0].StarterUnknown != isUnknown {
 			t.Errorf("with a %s journal, the moves are %+v, want one with StarterUnknown = %t", backend, inFlight, isUnknown)
+		}
+		cluster, err := Open(t.Context(), ws.Options)
+		must(t, err)
+		report, err := status.Read(t.Context(), cluster.StatusSource(), nil)
+		cluster.Close()
+		must(t, err)
+		if report.JournalIsStandIn != isUnknown {
+			t.Errorf("with a %s journal, status has JournalIsStandIn = %t", backend, report.JournalIsStandIn)
 		}
 	}
 }

@@ -170,10 +170,11 @@ func Initiator(ours bool) string {
 	return "another tool"
 }
 
-// initiatorIn is like Initiator, but returns "unknown" if the report could not read the journal. Only the journal
+// initiatorIn is like Initiator, but returns "unknown" if the report lacks the configured journal. Only that journal
 // shows which moves and throttles are ballast's.
 func initiatorIn(r *status.Report, ours bool) string {
-	if r.JournalError != "" {
+	lacksJournal := r.JournalError != "" || r.JournalIsStandIn
+	if lacksJournal && !ours {
 		return "unknown"
 	}
 	return Initiator(ours)
