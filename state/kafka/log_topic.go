@@ -290,17 +290,21 @@ func (l *Log) checkConfigs(ctx context.Context, s *state.Snapshot, t state.Topic
 // IsLogUnwritable reports whether a snapshot shows that the journal refuses writes. It checks the topic, and the
 // partition of __consumer_offsets that stores the lock.
 func IsLogUnwritable(s *state.Snapshot, topic string) bool {
-	lockGroup := topic // The lock's group has the same name as the journal's topic.
-	isUnwritable := func(t *state.Topic) bool {
-		if t == nil || len(t.Partitions) == 0 {
-			return false
-		}
+	refusesWrites := func(t *state.Topic, partition int) bool {
 		minISR, _ := t.MinISR()
-		// The journal's topic has a single partition, so its index is always 0.
-		index := partitionOfGroup(lockGroup, len(t.Partitions))
-		return !s.Writable(&t.Partitions[index], minISR)
+		return !s.Writable(&t.Partitions[partition], minISR)
 	}
-	return isUnwritable(s.Topic(topic)) || isUnwritable(s.Topic("__consumer_offsets"))
+	journal := s.Topic(topic)
+	showsJournal := journal != nil && len(journal.Partitions) > 0
+	if showsJournal && refusesWrites(journal, 0) { // The journal's topic has a single partition.
+		return true
+	}
+	offsets := s.Topic("__consumer_offsets")
+	if offsets == nil || len(offsets.Partitions) == 0 {
+		return false
+	}
+	lockGroup := topic // The lock's group has the same name as the journal's topic.
+	return refusesWrites(offsets, partitionOfGroup(lockGroup, len(offsets.Partitions)))
 }
 
 // partitionOfGroup returns the partition in which Kafka stores a group, based on Java's String.hashCode of its name.

@@ -139,9 +139,10 @@ func (d *declarations) topicValues(name string) values {
 		setIf(a.AllowRemote, plans.FieldConsent, "allow_remote", on)
 		setIf(a.AllowUnknownSize, plans.FieldConsent, "allow_unknown_size", on)
 	}
-	// A topic without a block follows the rules for undeclared topics. So does the journal's topic, in any case.
+	// Declares is always true for the journal's topic, but that topic follows the rules for undeclared topics.
 	isJournal := name == source.Desired.Journal.Topic
-	if !source.Desired.Declares(name) || isJournal {
+	followsUndeclaredRules := isJournal || !source.Desired.Declares(name)
+	if followsUndeclaredRules {
 		t, _ = source.Desired.UndeclaredRules(name) // The plan reports the errors of these rules.
 	}
 	if t == nil {
