@@ -93,6 +93,26 @@ func TestALogNeedsATopicThatKeepsItsRecords(t *testing.T) {
 	}
 }
 
+func TestATopicThatABrokerShowsLateMustKeepItsRecordsToo(t *testing.T) {
+	for policy, isUsable := range map[string]bool{"delete": false, "compact": true} {
+		cluster := sandbox.Empty(3, 3)
+		topics([]string{"journal"}, 1)(cluster)
+		cluster.Topic("journal").Config = map[string]state.ConfigValue{
+			state.CleanupPolicy: {Value: policy, Source: state.SourceTopic},
+		}
+		withJournal(t, cluster, func(t *testing.T, s *sandbox.Sandbox, l *kafka.Log) {
+			showTopic := s.InjectFault(failNamedTopics(kerr.UnknownTopicOrPartition))
+			time.AfterFunc(time.Second, showTopic) // The time is simulated.
+			err := l.Lock(t.Context(), nil)
+			if isUsable {
+				must(t, err)
+			} else if err == nil || !strings.Contains(err.Error(), "cleanup.policy=delete") {
+				t.Errorf("got %v, want an error about cleanup.policy=delete", err)
+			}
+		})
+	}
+}
+
 func TestALockIsHeldWhileOthersTryForIt(t *testing.T) {
 	s := start(t, nil)
 	c := connect(t, s)

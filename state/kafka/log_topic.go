@@ -55,6 +55,11 @@ func (l *Log) prepareTopic(ctx context.Context) error {
 		}
 		return l.createTopic(ctx, replicas)
 	}
+	return l.useExistingTopic(ctx, s, t)
+}
+
+// useExistingTopic reads a topic that this run has not created, and checks that it can hold a journal.
+func (l *Log) useExistingTopic(ctx context.Context, s *state.Snapshot, t *state.Topic) error {
 	var configCheck errgroup.Group // It runs while the topic is read.
 	if len(t.Partitions) == 1 {    // Otherwise readTopic fails.
 		configCheck.Go(func() error { return l.checkConfigs(ctx, s, *t) })
@@ -205,14 +210,36 @@ func (l *Log) createTopic(ctx context.Context, replicas []state.BrokerID) (err e
 		create := state.Right{Operation: state.OpCreate, Topic: l.opts.Topic}
 		return fmt.Errorf("%w. Nothing was applied", l.missingRight(ctx, create))
 	}
-	if err == nil && l.opts.Created != nil {
-		l.opts.Created()
+	if errors.Is(err, kerr.TopicAlreadyExists) {
+		return l.useLateTopic(ctx)
 	}
-	// If the topic already exists, another run has just created it.
-	if err != nil && !errors.Is(err, kerr.TopicAlreadyExists) {
+	if err != nil {
 		return fmt.Errorf("creating the journal's topic %q: %w", l.opts.Topic, err)
 	}
+	if l.opts.Created != nil {
+		l.opts.Created()
+	}
 	return l.awaitTopic(ctx)
+}
+
+// useLateTopic waits for a topic that exists although a broker did not show it, and then calls useExistingTopic.
+// Usually another run has just created the topic, but it can also be somebody else's.
+func (l *Log) useLateTopic(ctx context.Context) error {
+	if err := l.awaitTopic(ctx); err != nil {
+		return err
+	}
+	s, err := l.client.topicsFrom(ctx, anyBroker, []string{l.opts.Topic})
+	if err != nil {
+		return err
+	}
+	if slices.Contains(s.Unread, hiddenTopic(l.opts.Topic)) {
+		return l.missingRight(ctx, state.Right{Operation: state.OpRead, Topic: l.opts.Topic})
+	}
+	t := s.Topic(l.opts.Topic)
+	if t == nil {
+		return l.unavailable(errors.New("it exists, but a broker does not show it yet"))
+	}
+	return l.useExistingTopic(ctx, s, t)
 }
 
 // awaitTopic waits until all brokers that answer show the new topic, because any of them can be asked for it. After
