@@ -13,6 +13,11 @@ import (
 // Count returns a number with its noun, such as "1 partition" or "3 partitions".
 func Count(n int, noun string) string { return english.Plural(n, noun, "") }
 
+// CountOutOf returns words such as "1,437 of 1,443 moves".
+func CountOutOf(n, total int, noun string) string {
+	return humanize.Comma(int64(n)) + " of " + Count(total, noun)
+}
+
 // List joins the first ten items of a list, and counts the rest as Fold does. The first argument is
 // the fmt verb for one item, such as %q for names.
 func List[T any](verb string, items []T) string {

@@ -17,3 +17,9 @@ func TestSentenceHasACapitalLetterAndAPeriod(t *testing.T) {
 		}
 	}
 }
+
+func TestBothNumbersOfACountHaveCommas(t *testing.T) {
+	if got, want := CountOutOf(1437, 1443, "move"), "1,437 of 1,443 moves"; got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}

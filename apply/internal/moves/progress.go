@@ -112,7 +112,7 @@ func (pr *progressReporter) addSample(latest sample) {
 
 // describe returns the message of a progress event. If there are no bytes to copy, it has no sizes and no rate.
 func (pr *progressReporter) describe(p *event.Progress) string {
-	message := fmt.Sprintf("%d of %s done", p.MovesDone, phrase.Count(p.Moves, "move"))
+	message := phrase.CountOutOf(p.MovesDone, p.Moves, "move") + " done"
 	if p.Bytes > 0 {
 		message += fmt.Sprintf(", %s of %s copied", phrase.Bytes(p.BytesDone), phrase.Bytes(p.Bytes))
 	}

@@ -324,7 +324,7 @@ func barWords(p *event.Progress, width int) string {
 	if p.Bytes > 0 || p.Rate > 0 {
 		parts = append(parts, phrase.Bytes(int64(p.Rate))+"/s")
 	}
-	parts = append(parts, p.Reason(), fmt.Sprintf("%d of %s", p.MovesDone, phrase.Count(p.Moves, "move")))
+	parts = append(parts, p.Reason(), phrase.CountOutOf(p.MovesDone, p.Moves, "move"))
 	if p.Bytes > 0 {
 		parts = append(parts, phrase.Bytes(p.BytesDone)+" of "+phrase.Bytes(p.Bytes))
 	}

@@ -195,7 +195,7 @@ func writeStopped(t *layout.Writer, r apply.Result) {
 		t.Wrapped("  ", "Done so far, in "+runTime(r)+": "+done+".")
 	}
 	if r.Moves.All > 0 {
-		t.Line("  %d of %s finished.", r.Moves.Done, phrase.Count(r.Moves.All, "move"))
+		t.Line("  %s finished.", phrase.CountOutOf(r.Moves.Done, r.Moves.All, "move"))
 	}
 	if r.WriteDelay != nil {
 		t.Wrapped("  ", r.WriteDelay.String())

@@ -206,7 +206,7 @@ func applyWords(d *status.Report) string {
 		lines = append(lines, "An apply is running: "+d.Holder.String()+".")
 	}
 	if p := d.Progress; p != nil && p.Moves > 0 {
-		line := fmt.Sprintf("Progress: %d of %s done", p.MovesDone, phrase.Count(p.Moves, "move"))
+		line := fmt.Sprintf("Progress: %s done", phrase.CountOutOf(p.MovesDone, p.Moves, "move"))
 		if p.Bytes > 0 {
 			line += fmt.Sprintf(", %s of %s (%d %%)", phrase.Bytes(p.BytesDone), phrase.Bytes(p.Bytes), 100*p.BytesDone/p.Bytes)
 		}
