@@ -21,10 +21,11 @@
 // A throttle is a list of replicas on a topic, and a rate on each broker. Kafka holds back only the
 // listed replicas that are out of sync, but it charges all replication of a listed partition to the
 // rate. So only copies in flight are listed, and the rate of their producers is added to the throttle.
+// A throttle update sets new rates in a broker's config. A write is always a producer's.
 //
 //	gate.go   the method above; read it first
 //	lists.go  a copy, and its entries in the lists
 //	rates.go  how many bytes per second each throttle must let through
-//	quota.go  the value of one throttle, and when it is worth a write
+//	quota.go  the value of one throttle, and when it is worth a throttle update
 //	pace.go   the speed and its limit, as progress and the summary show them
 package throttle

@@ -33,7 +33,8 @@ type broker struct {
 	waitsForPeer bool    // its delay is low, and slower brokers hold it below half of its rate
 	movesLogDir  bool    // it moves replicas between its log dirs
 
-	measuredAt, adjustedAt, cutAt, writtenAt time.Time
+	measuredAt, adjustedAt, cutAt time.Time
+	throttlesUpdatedAt            time.Time
 
 	rampUntil    time.Time // until then, its rate and its throttles change every second
 	copyingSince time.Time // when its copies began or continued; zero before the first one
@@ -52,7 +53,7 @@ const (
 
 const (
 	rampInterval = time.Second      // the time between two adjustments on a ramp
-	restInterval = 20 * time.Second // the same at rest; with one cut, that makes four writes per minute
+	restInterval = 20 * time.Second // the same at rest; with one cut, that makes four throttle updates per minute
 	cutInterval  = 2 * time.Second  // the time for a cut to reach the broker, and for its queues to drain
 	relapseTime  = 30 * time.Second // a second cut within this time pauses the copies
 	startPeriod  = 90 * time.Second // the length of the first ramp; many runs end within it
@@ -92,39 +93,60 @@ func (r *Rates) StartSlowly() {
 
 // Steer adapts the rate of each broker that copies to its write delay. A broker without a reading counts
 // as having no delay.
+//
+// The order of the phases matters:
+//  1. extendRamp judges by the previous reading, which addReading replaces.
+//  2. endPauseIfDrained and changeRate judge by the new reading. The pause ends first, since a paused rate only falls.
+//  3. The note methods record the outcome, so they need the new rate.
 func (r *Rates) Steer(now time.Time, readings map[state.BrokerID]delay.Reading) {
 	for id, b := range r.brokers {
-		// Extend the ramp while the rate keeps changing: it falls during a pause, or it was rising at the last reading.
-		wasClimbing := b.isRamping(b.measuredAt) && b.isRising
-		if b.paused || wasClimbing {
-			b.ramp(now)
-		}
+		wasHigh, rateBefore := b.isHigh, b.rate
+		b.extendRamp(now)
 		if b.paused {
 			b.copyingSince = now // leave the pause out of the measured throughput
 		}
-		wasHigh, rateBefore := b.isHigh, b.rate
+
 		b.addReading(now, readings[id].Ratio())
-		if !b.isHigh && !b.hasQueuedWrites(now) {
-			b.paused = false
-		}
-		switch {
-		case b.usableRate() == 0: // it copies nothing
-		case now.Sub(b.cutAt) < cutInterval: // the last cut has not taken effect yet
-		case b.isHigh:
-			r.cut(now, id, wasHigh)
-		case now.Sub(b.adjustedAt) >= b.interval(now):
-			r.adjust(now, id)
-		}
+		b.endPauseIfDrained(now)
+		r.changeRate(now, id, wasHigh)
+
 		r.noteLowest(now, b)
 		b.noteWorst(readings[id], rateBefore)
-		if !b.isHigh { // remember the highest throughput that has kept the delay within the limit
-			throughput, _ := r.throughput(id, quotaWindow)
-			b.highest = max(b.highest, min(throughput, r.rateOf(b)))
-			r.highest = max(r.highest, b.highest)
-		}
+		r.noteHighest(id)
 	}
 	if r.isSlowStart {
 		r.updateUsual(now)
+	}
+}
+
+// extendRamp keeps a broker on a ramp while its rate keeps changing: it falls in a pause, or it is still climbing.
+func (b *broker) extendRamp(now time.Time) {
+	// Ask about the time of the previous reading, so that a long gap between two readings does not end a climb.
+	previousReadingAt := b.measuredAt
+	wasClimbing := b.isRamping(previousReadingAt) && b.isRising
+	if b.paused || wasClimbing {
+		b.ramp(now)
+	}
+}
+
+// endPauseIfDrained ends a pause once the delay is within the limit and the producers' queues have drained.
+func (b *broker) endPauseIfDrained(now time.Time) {
+	if !b.isHigh && !b.hasQueuedWrites(now) {
+		b.paused = false
+	}
+}
+
+// changeRate cuts or adjusts a broker's rate, if either is due. The argument wasHigh is true if the previous reading
+// was above the limit.
+func (r *Rates) changeRate(now time.Time, id state.BrokerID, wasHigh bool) {
+	b := r.brokers[id]
+	switch {
+	case b.usableRate() == 0: // it copies nothing
+	case now.Sub(b.cutAt) < cutInterval: // the last cut has not taken effect yet
+	case b.isHigh:
+		r.cut(now, id, wasHigh)
+	case now.Sub(b.adjustedAt) >= b.interval(now):
+		r.adjust(now, id)
 	}
 }
 
@@ -146,7 +168,7 @@ func (b *broker) ramp(now time.Time) {
 	}
 }
 
-// interval returns the time between two adjustments, and between two writes that are not urgent.
+// interval returns the time between two adjustments, and between two throttle updates that are not urgent.
 func (b *broker) interval(now time.Time) time.Duration {
 	if b.isRamping(now) {
 		return rampInterval
@@ -166,9 +188,12 @@ func (b *broker) addReading(now time.Time, ratio float64) {
 	b.measuredAt = now
 }
 
-// sensitivity returns the factor, from 1 to 2, by which a measured delay is multiplied. It is above 1 for a
-// while after a cut, if the broker's rate is far below its highest throughput. Clients are then filling the broker's
-// links, and their queued writes only drain if the delay stays well below the usual target.
+// sensitivity returns the factor, from 1 to 2, by which addReading inflates a measured delay. An inflated delay reaches
+// its target sooner, so a factor of 2 halves the target.
+//
+// The factor is above 1 for a while after a cut, if the broker's rate is far below its highest throughput. The broker
+// once copied that fast within the limit, and now cannot, so clients must have taken the spare bandwidth of its links.
+// With so little to spare, their queued writes only drain if the delay stays well below the usual target.
 func (b *broker) sensitivity(now time.Time) float64 {
 	if now.Sub(b.cutAt) >= relapseTime {
 		return 1
@@ -189,9 +214,8 @@ func (b *broker) isCalm() bool { return b.delayRatio < rampTarget/2 }
 
 // cut lowers the rate of a broker whose delay is above its limit.
 //
-// A single cut at rest needs no pause, and only one write: Kafka stops the copies by itself until their
-// average is below the new throttle. The argument wasHigh is true if the previous reading was above the
-// limit, too.
+// A single cut at rest needs no pause, and only one throttle update: Kafka stops the copies by itself until their
+// average is below the new throttle. The argument wasHigh is true if the previous reading was above the limit, too.
 func (r *Rates) cut(now time.Time, id state.BrokerID, wasHigh bool) {
 	b := r.brokers[id]
 	sinceCut := now.Sub(b.cutAt)
@@ -249,10 +273,13 @@ func (r *Rates) adjust(now time.Time, id state.BrokerID) {
 // raise raises the rate of a broker, as far as its delay and its throughput allow.
 func (r *Rates) raise(now time.Time, id state.BrokerID) {
 	b := r.brokers[id]
-	rateBeforeCut := b.threshold / cutFactor // a cut sets the threshold to cutFactor times the rate
-	causeOfCutIsOver := b.isCalm() && b.rate > rateBeforeCut
-	isFarBelowBest := b.rate < r.highest*2/3
-	if causeOfCutIsOver && isFarBelowBest { // return to slow start
+	// The threshold is where the delay last stopped the rate. A rate that is more than one cut above it, with a calm
+	// delay, shows that this congestion is over.
+	isWellAboveThreshold := b.rate > b.threshold/cutFactor
+	isCongestionOver := b.isCalm() && isWellAboveThreshold
+	const farBelowFraction = 2.0 / 3 // of the highest throughput of any broker
+	isFarBelowBest := b.rate < farBelowFraction*r.highest
+	if isCongestionOver && isFarBelowBest { // return to slow start
 		b.threshold = cutFactor * r.highest
 		b.ramp(now)
 	}
@@ -308,6 +335,17 @@ func (r *Rates) noteLowest(now time.Time, b *broker) {
 	}
 }
 
+// noteHighest tracks the highest throughput that has kept the delay within the limit, of a broker and of all brokers.
+func (r *Rates) noteHighest(id state.BrokerID) {
+	b := r.brokers[id]
+	if b.isHigh {
+		return
+	}
+	throughput, _ := r.throughput(id, quotaWindow)
+	b.highest = max(b.highest, min(throughput, r.rateOf(b)))
+	r.highest = max(r.highest, b.highest)
+}
+
 // noteWorst updates b.worst, which explains why a broker is slow. The latest reading cannot explain that, because slow
 // copies soon bring the delay back down.
 func (b *broker) noteWorst(latest delay.Reading, rateBefore float64) {
@@ -320,10 +358,11 @@ func (b *broker) noteWorst(latest delay.Reading, rateBefore float64) {
 // updateUsual finds the rate for brokers that begin to copy later. It is the median rate of the copying brokers, each
 // capped at twice its throughput. If each new broker began at firstRate instead, a long run's rates would never settle.
 func (r *Rates) updateUsual(now time.Time) {
+	const maxTimesThroughput = 2 // a rate far above the throughput is untested, so new brokers must not start at it
 	var rates []float64
 	for id, b := range r.brokers {
 		if b.usableRate() > 0 {
-			rates = append(rates, min(b.rate, 2*r.achieved(now, id)))
+			rates = append(rates, min(b.rate, maxTimesThroughput*r.achieved(now, id)))
 		}
 	}
 	if len(rates) > 0 {

@@ -56,21 +56,22 @@ type outcome struct {
 	rate float64
 	// slow is the number of seconds in which producers waited too long.
 	slow int
-	// mostWrites is the highest number of changes of the throttle within any one minute.
-	mostWrites int
+	// mostUpdates is the highest number of throttle updates within any one minute.
+	mostUpdates int
 }
 
 // run simulates the given number of seconds.
 func (l *link) run(seconds int) (o outcome) {
-	var written []int
+	var updatedAt []int
 	for range seconds {
 		before, total := l.value, l.total
 		if l.step().Ratio() > 1 {
 			o.slow++
 		}
 		if l.value != before {
-			written = append(slices.DeleteFunc(written, func(second int) bool { return l.second-second >= 60 }), l.second)
-			o.mostWrites = max(o.mostWrites, len(written))
+			isOld := func(second int) bool { return l.second-second >= 60 }
+			updatedAt = append(slices.DeleteFunc(updatedAt, isOld), l.second)
+			o.mostUpdates = max(o.mostUpdates, len(updatedAt))
 		}
 		o.rate += float64(l.total-total) / float64(seconds)
 	}
@@ -136,7 +137,7 @@ func TestTheGateFindsWhatALinkCanSpareAndComesToRest(t *testing.T) {
 			count, used := 0, 0.0
 			for range 100 {
 				o := l.run(60)
-				if used += o.rate / spare / 100; o.mostWrites > 4 {
+				if used += o.rate / spare / 100; o.mostUpdates > 4 {
 					count++
 				}
 			}
@@ -153,19 +154,20 @@ func TestTheRateFollowsALoadThatRisesAndFalls(t *testing.T) {
 	l.noise = 0.3
 	l.run(120)
 	const minutes = 12 * 60
-	writes, used := 0, 0.0
+	updates, used := 0, 0.0
 	for range minutes {
 		l.spare = (30 + 15*math.Sin(float64(l.second)*math.Pi/7200)) * mb
 		o := l.run(60)
-		writes += o.mostWrites
+		updates += o.mostUpdates
 		used += o.rate / l.spare / minutes
 	}
-	if writes > 3*minutes || used < 0.55 {
-		t.Errorf("%d writes, and %.2f of the spare bandwidth used; want at most 3 writes per minute, and at least 0.55", writes, used)
+	if updates > 3*minutes || used < 0.55 {
+		t.Errorf("%d throttle updates, and %.2f of the spare bandwidth used; want at most 3 per minute, and at least 0.55",
+			updates, used)
 	}
 }
 
-func TestACutIsImmediateAlsoRightAfterAWrite(t *testing.T) {
+func TestACutIsImmediateAlsoRightAfterAThrottleUpdate(t *testing.T) {
 	for _, seconds := range []int{20, 300} {
 		l := newLink(30 * mb)
 		l.run(seconds)
@@ -184,14 +186,14 @@ func TestACutIsImmediateAlsoRightAfterAWrite(t *testing.T) {
 	}
 }
 
-func TestOneHighReadingAtRestCostsOneWrite(t *testing.T) {
+func TestOneHighReadingAtRestCostsOneThrottleUpdate(t *testing.T) {
 	l := newLink(30 * mb)
 	l.run(600)
 	l.added = time.Second
 	l.run(1)
 	l.added = 0
-	if o := l.run(120); o.mostWrites > 4 || o.rate < 0.5*l.spare {
-		t.Errorf("got %+v, want o.mostWrites at most 4 and o.rate at least %v", o, 0.5*l.spare)
+	if o := l.run(120); o.mostUpdates > 4 || o.rate < 0.5*l.spare {
+		t.Errorf("got %+v, want o.mostUpdates at most 4 and o.rate at least %v", o, 0.5*l.spare)
 	}
 }
 
@@ -295,8 +297,9 @@ func TestProducersThatAlwaysWaitLeaveTheLowestRate(t *testing.T) {
 	l.run(300)
 	l.added = time.Second
 	l.run(30)
-	if o := l.run(220); o.rate < 0.9*minRate || o.rate > 1.1*minRate || o.mostWrites > 0 {
-		t.Errorf("got %+v, want o.rate at least %v, o.rate at most %v and o.mostWrites at most 0", o, 0.9*minRate, 1.1*minRate)
+	if o := l.run(220); o.rate < 0.9*minRate || o.rate > 1.1*minRate || o.mostUpdates > 0 {
+		t.Errorf("got %+v, want o.rate at least %v, o.rate at most %v and o.mostUpdates at most 0",
+			o, 0.9*minRate, 1.1*minRate)
 	}
 	lowest := func() string { return fmt.Sprint(l.AtLowestRate(at(l.second), 5*time.Minute)) }
 	if lowest() != "[]" {

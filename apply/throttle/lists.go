@@ -66,7 +66,7 @@ func Lists(
 	}
 	lists = map[temporary.Key]string{}
 	for key, list := range entries {
-		slices.Sort(list) // the same copies in another order need no write
+		slices.Sort(list) // the same copies in another order need no throttle update
 		lists[key] = withoutRepeats(strings.Join(list, ","))
 	}
 	return lists, listed

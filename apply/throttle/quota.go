@@ -8,7 +8,7 @@ import (
 // (replication.quota.window.num and alter.log.dirs.replication.quota.window.num).
 const quotaWindow = 11 * time.Second
 
-// leastChange is the fraction by which a rate must change to be worth a write.
+// leastChange is the fraction by which a rate must change to be worth a throttle update.
 const leastChange = 0.03
 
 // demand is what should pass a throttle, in bytes per second.
@@ -39,7 +39,7 @@ type quota struct {
 	demanded  series  // bytes that should have passed
 	last      demand  // the demand that was noted last
 	copied    series  // bytes that have passed, less the live writes that retention has deleted
-	writtenAt time.Time
+	updatedAt time.Time
 }
 
 // next adds a demand to the quota's history, and returns the throttle that meets it. It does not set q.value.
@@ -115,8 +115,8 @@ func (q *quota) estimatePassed(now time.Time, want demand, demandedBytes, pastSe
 //   - A high write delay has cut or paused the copies.
 //   - q.value is far from the new value. This does not count on a ramp.
 func (q *quota) isUrgent(value float64, want demand) bool {
-	mustSlowDown := want.paused || want.cutAt.After(q.writtenAt)
-	isCut := mustSlowDown && value < q.value && q.isWorthWriting(value, want)
+	mustSlowDown := want.paused || want.cutAt.After(q.updatedAt)
+	isCut := mustSlowDown && value < q.value && q.isWorthUpdating(value, want)
 	isFarTooHigh := q.value > 1.5*value
 	isFarTooLow := q.value-want.live < (value-want.live)/2 // the backlog gets less than half of its rate
 	isFarOff := isFarTooHigh || isFarTooLow
@@ -124,9 +124,9 @@ func (q *quota) isUrgent(value float64, want demand) bool {
 	return wouldNotEnd || isCut || (isFarOff && !want.ramping)
 }
 
-// isWorthWriting reports whether a new value differs enough from the present one. The rate of live writes
+// isWorthUpdating reports whether a new value differs enough from the present one. The rate of live writes
 // is only an estimate, so a throttle can stay slightly too high when that rate falls.
-func (q *quota) isWorthWriting(value float64, want demand) bool {
+func (q *quota) isWorthUpdating(value float64, want demand) bool {
 	tolerance := leastChange * want.backlog
 	errorOfEstimate := 0.1 * want.live
 	// If a throttle allows for more live writes than there are, the backlog uses the excess and is copied too fast.

@@ -137,8 +137,8 @@ func (r *Rates) demandOf(now time.Time, id state.BrokerID) demand {
 	return demand{backlog: r.rateOf(b), paused: b.paused, ramping: b.isRamping(now), cutAt: b.cutAt}
 }
 
-// choose returns a value for each demand. Kafka logs a broker's whole config at each write, so a broker's throttles
-// change together, and only once per interval unless a change is urgent.
+// choose returns a value for each demand. Kafka logs a broker's whole config at each throttle update, so a broker's
+// throttles change together, and only once per interval unless a change is urgent.
 func (r *Rates) choose(now time.Time, demands map[temporary.Key]demand) map[temporary.Key]int64 {
 	next := map[temporary.Key]float64{}
 	for key, want := range demands {
@@ -156,18 +156,18 @@ func (r *Rates) choose(now time.Time, demands map[temporary.Key]demand) map[temp
 		if want.ramping { // a receiver can be at rest while it follows the ramp of a sender
 			interval = rampInterval
 		}
-		isDue := now.Sub(b.writtenAt) >= interval && q.isWorthWriting(next[key], want)
+		isDue := now.Sub(b.throttlesUpdatedAt) >= interval && q.isWorthUpdating(next[key], want)
 		if isDue || q.isUrgent(next[key], want) {
-			b.writtenAt = now
+			b.throttlesUpdatedAt = now
 		}
 	}
 	values := map[temporary.Key]int64{}
 	for key := range demands {
 		id, _ := key.Broker()
 		q := r.quotas[key]
-		isWriteDue := r.brokers[id].writtenAt.Equal(now) // set above, if any throttle of the broker must change
-		if value, hasNext := next[key]; hasNext && isWriteDue {
-			q.value, q.writtenAt = value, now
+		isUpdateDue := r.brokers[id].throttlesUpdatedAt.Equal(now) // set above, if any of its throttles must change
+		if value, hasNext := next[key]; hasNext && isUpdateDue {
+			q.value, q.updatedAt = value, now
 		}
 		values[key] = int64(math.Round(q.value))
 	}

@@ -60,7 +60,7 @@ func TestShortCopiesOfDifferentPartitionsSeldomChangeAThrottle(t *testing.T) {
 	r := NewRates(40*mb, true)
 	random := rand.New(rand.NewPCG(1, 1))
 	last := map[temporary.Key]int64{}
-	written := map[state.BrokerID][]int{}
+	updatedAt := map[state.BrokerID][]int{}
 	for second := range 600 {
 		var copies []*Copy
 		for p := range 1 + random.Int32N(3) {
@@ -70,14 +70,15 @@ func TestShortCopiesOfDifferentPartitionsSeldomChangeAThrottle(t *testing.T) {
 		}
 		for key, value := range r.Throttles(at(second), copies) {
 			if id, _ := key.Broker(); value != last[key] {
-				last[key], written[id] = value, append(written[id], second)
+				last[key], updatedAt[id] = value, append(updatedAt[id], second)
 			}
 		}
 	}
-	for id, seconds := range written {
+	for id, seconds := range updatedAt {
 		for i := range len(seconds) - 4 {
 			if seconds[i+4]-seconds[i] < 60 {
-				t.Fatalf("broker %d was written to at the seconds %v, want at most 4 writes per minute", id, seconds[i:i+5])
+				t.Fatalf("broker %d had throttle updates at the seconds %v, want at most 4 per minute",
+					id, seconds[i:i+5])
 			}
 		}
 	}
@@ -137,7 +138,7 @@ func TestAFullListDoesNotKeepOtherTopicsOut(t *testing.T) {
 // The demand falls from 12 MB/s to 2 MB/s, because producers stop writing.
 func TestOnARampAThrottleIsTheMeanDemandOfKafkasWindow(t *testing.T) {
 	for after, want := range map[time.Duration]int64{
-		rampInterval / 2: 12 * mb, // It is too early for another write.
+		rampInterval / 2: 12 * mb, // It is too early for another throttle update.
 		time.Second:      (12 + 2) * mb / 2,
 		4 * time.Second:  (4*12 + 2) * mb / 5,
 		2 * quotaWindow:  2 * mb,
