@@ -43,18 +43,21 @@ func keptBounds(topo *topology, p *placement.Partition, eligible []int16) []plac
 //
 // The function lowers the racks' upper bounds in place, as if the absent racks took their share of the replicas. With
 // three replicas and one of three racks absent, the other two keep a bound of 1 instead of 2.
+//
+// The absent racks cannot always be counted, since the rack of a broker that is down can be unknown. So the function
+// assumes the most that there can be: one for each of their brokers. If that is too many, the cap is too tight. That
+// forces no move, because keptBounds then widens the bounds to include the replicas that stay.
 func capForAbsentRacks(topo *topology, p *placement.Partition, eligibleIn []int16, bounds []placement.Bound) {
 	isInAbsentRack := func(b *brokerModel) bool {
 		return (b.isDown() || b.noNewReplicas) && eligibleIn[b.rackIndex] == 0
 	}
-	absentBrokers := len(topo.brokersWhere(isInAbsentRack))
-	if absentBrokers == 0 {
+	maxAbsentRacks := len(topo.brokersWhere(isInAbsentRack)) // Each of these brokers could be in a rack of its own.
+	if maxAbsentRacks == 0 {
 		return
 	}
 	eligibleByRack := eligibleIn[:len(topo.racks)]
 	usableRacks := len(lists.Filter(eligibleByRack, func(brokers int16) bool { return brokers > 0 }))
-	// Each absent broker counts as one more rack.
-	evenShare := placement.Exactly(p.RF).Split(usableRacks + absentBrokers)
+	evenShare := placement.Exactly(p.RF).Split(usableRacks + maxAbsentRacks)
 	for rack := range topo.racks {
 		bounds[rack].Max = min(bounds[rack].Max, evenShare.Max)
 	}

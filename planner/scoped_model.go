@@ -23,8 +23,9 @@ func newScopedModel(d *config.Desired, s *state.Snapshot, scope plans.Scope) (*c
 	topics := selectTopics(c.config, s)
 	for _, t := range topics {
 		t.unmoved = scope.IsUnmoved(t.name)
-		// If a topic cannot move, the plan skips all of its settings. A higher min ISR, for example, can need the new
-		// replicas. Only a merge still plans the other settings, since it checks each of them separately.
+		// If a topic cannot move, the plan skips all of its settings, because some can depend on a move. For example, a
+		// higher min ISR can need the replicas that a higher replication factor would add. A merge checks each setting
+		// separately, so it still plans those that need no move.
 		isMerge := scope.ByKeys
 		skipsAllSettings := t.unmoved && !isMerge
 		if !scope.Has(plans.TopicAddress(t.name)) || skipsAllSettings {

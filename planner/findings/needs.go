@@ -83,7 +83,8 @@ func NeedsOf(d *config.Desired, s *state.Snapshot, p *plans.Plan) Needs {
 			n.byTopic[t.Name] |= diag.Needs("disk_will_fill")
 		}
 	}
-	// The plan may have refused a deletion only because the topic's offsets were not read.
+	// The plan may have refused a deletion only because it lacked the offsets that show that the topic is empty. A
+	// refused deletion is not in p.Changes, so request the facts of its warning here. Reading them reads the offsets.
 	for _, absent := range d.Absent {
 		if s.Topic(absent.Name) != nil && p.Scope.Has(plans.TopicAddress(absent.Name)) {
 			n.byTopic[absent.Name] |= diag.Needs("deleted_topic_in_use")

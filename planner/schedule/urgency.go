@@ -57,7 +57,8 @@ func (n *Need) Urgency() Urgency {
 }
 
 // IsEmergency reports whether a move must not wait behind a less urgent copy, which can take hours. Each
-// broker has one extra slot for such a move, and starts no less urgent large copy while that move runs.
+// broker has one extra slot for such a move. While that move runs, large copies of lower urgency cannot start on
+// the broker.
 func (u Urgency) IsEmergency() bool { return u >= DiskFills }
 
 // Compare sorts moves in the order in which they start.
