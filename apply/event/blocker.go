@@ -54,7 +54,7 @@ const MetadataGate = "metadata"
 //
 // A write that was undone before any broker showed it looks the same as a late write. So the advice names both causes.
 func MetadataBlocker(behind []state.BrokerID, what string) *Blocker {
-	const advice = "Either the brokers are behind, or the change was undone. ballast cannot tell which yet."
+	const advice = "Either the brokers are behind, or the change was undone. It is too early to know which."
 	switch len(behind) {
 	case 0:
 		return ClusterBlocker(MetadataGate, NoBroker, advice, "brokers do not show %s", what)
