@@ -76,9 +76,34 @@ func (p Pace) Reason() string {
 	case ByProducers:
 		return "slowed for the producers of " + phrase.Brokers(p.Slowed)
 	case ByGate:
-		return "other moves wait for the gate " + p.Gate
+		return "other moves wait for " + cmp.Or(awaitedAtGate[p.Gate], "the gate "+p.Gate)
 	}
 	return ""
+}
+
+// awaitedAtGate says what a move waits for at each gate. It has the gates of docs/explanations/runs.md. A pace that a
+// newer version has written to the journal can name others.
+var awaitedAtGate = map[string]string{
+	"disk":             "disk space",
+	"foreign_move":     "a running move",
+	"in_sync":          "replicas to catch up",
+	"leader":           "a partition to get a leader",
+	"metadata":         "brokers that are behind",
+	"min_isr":          "a partition below its min ISR",
+	"min_isr_change":   "enough in-sync replicas",
+	"min_isr_hold":     "enough in-sync replicas",
+	"offline":          "a partition to get a leader",
+	"own_move":         "a running move",
+	"pause":            "the pause to end",
+	"replicas_changed": "a new plan",
+	"stall":            "a stalled copy",
+	"takeover":         "an earlier move",
+	"targets_alive":    "a broker that is down",
+	"throttle":         "the throttle to take effect",
+	"topic_still":      "a running move",
+	"under_replicated": "replicas to catch up",
+	"unknown":          "brokers to answer",
+	"writable":         "a new plan",
 }
 
 // Limit returns what limits the copies that run now. With [ByProducers], it also returns the brokers. It

@@ -2,6 +2,8 @@ package throttle
 
 import (
 	"fmt"
+	"os"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -11,15 +13,38 @@ import (
 
 func TestAPaceSaysWhatLimitsIt(t *testing.T) {
 	for want, p := range map[string]Pace{
-		"":                                       {},
-		", write delay 31 ms":                    {WriteDelay: new(0.031)},
-		", limited by the throttle":              {LimitedBy: ByCeiling},
-		", speeding up":                          {LimitedBy: BySlowStart},
-		", slowed for the producers of broker 4": {LimitedBy: ByProducers, Slowed: []state.BrokerID{4}},
-		", other moves wait for the gate disk":   {LimitedBy: ByGate, Gate: "disk"},
+		"":                                         {},
+		", write delay 31 ms":                      {WriteDelay: new(0.031)},
+		", limited by the throttle":                {LimitedBy: ByCeiling},
+		", speeding up":                            {LimitedBy: BySlowStart},
+		", slowed for the producers of broker 4":   {LimitedBy: ByProducers, Slowed: []state.BrokerID{4}},
+		", other moves wait for disk space":        {LimitedBy: ByGate, Gate: "disk"},
+		", other moves wait for brokers to answer": {LimitedBy: ByGate, Gate: "unknown"},
+		", other moves wait for the gate newer":    {LimitedBy: ByGate, Gate: "newer"},
 	} {
 		if p.Rate = 42 * mb; p.String() != "42 MB/s"+want {
 			t.Errorf("got %+v, want p = %q", p, "42 MB/s"+want)
+		}
+	}
+}
+
+func TestEveryDocumentedGateHasPlainWords(t *testing.T) {
+	doc, err := os.ReadFile("../../docs/explanations/runs.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, table, found := strings.Cut(string(doc), "| gate |")
+	if !found {
+		t.Fatal("runs.md has no table of gates")
+	}
+	table, _, _ = strings.Cut(table, "\n\n")
+	gateName := regexp.MustCompile(`[a-z_]+`)
+	for _, row := range strings.Split(table, "\n")[1:] {
+		firstCell := strings.Split(row, "|")[1]
+		for _, gate := range gateName.FindAllString(firstCell, -1) {
+			if awaitedAtGate[gate] == "" {
+				t.Errorf("awaitedAtGate lacks the gate %q", gate)
+			}
 		}
 	}
 }
