@@ -137,6 +137,32 @@ func TestAnInterruptAtThePromptWritesNothing(t *testing.T) {
 	}
 }
 
+// Whatever a prompt leaves unread, the shell runs as its next command.
+func TestAPromptReadsTheWholeLineOfTheAnswerAndNoMore(t *testing.T) {
+	isYes := map[string]bool{"yes": true, " yes ": true, "": false, "no rm x": false, "yes or no": false}
+	for answer, want := range isYes {
+		ours, theirs := pty(t)
+		defer theirs.Close()
+		const nextLine = "ls\n"
+		if _, err := ours.WriteString(answer + "\n" + nextLine); err != nil {
+			t.Fatal(err)
+		}
+		app := newApp()
+		app.Reader, app.ErrWriter = theirs, io.Discard
+		yes, err := ask(cli.NewContext(app, flag.NewFlagSet("apply", flag.ContinueOnError), nil), "Apply?")
+		if yes != want || err != nil {
+			t.Errorf("the answer %q gives %t, %v, want %t", answer, yes, err, want)
+		}
+		// Type one more line, so that the read below returns even if the prompt has read too much.
+		if _, err := ours.WriteString("pwd\n"); err != nil {
+			t.Fatal(err)
+		}
+		if left, err := bufio.NewReader(theirs).ReadString('\n'); left != nextLine {
+			t.Errorf("after the answer %q, the shell reads %q, %v, want %q", answer, left, err, nextLine)
+		}
+	}
+}
+
 func TestADumbTerminalGetsNoColours(t *testing.T) {
 	_, theirs := pty(t)
 	defer theirs.Close()
