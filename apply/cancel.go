@@ -27,7 +27,7 @@ type CancelResult struct {
 	Refused []Left `json:"refused,omitempty"`
 	// Repairs lists the moves that were left alone, because their partitions refuse writes without them.
 	Repairs []state.TopicPartition `json:"repairs,omitempty"`
-	// Others lists the moves of other tools that were left alone.
+	// Others lists the moves that were left alone, because they are not in the journal.
 	Others []state.TopicPartition `json:"others,omitempty"`
 	// Unordered lists the cancelled partitions whose earlier replica order is unknown. Their preferred
 	// leader may have changed.
@@ -43,8 +43,8 @@ type CancelResult struct {
 // Cancel cancels the moves that ballast has started according to the journal, and restores the throttles. If a run
 // holds the lock, Cancel asks that run to stop.
 //
-// Two kinds of moves are cancelled only if the argument all is true: the moves of other tools, and the repairs of
-// partitions that refuse writes.
+// Two kinds of moves are cancelled only if the argument all is true: those that are not in the journal, and the repairs
+// of partitions that refuse writes.
 //
 // An error means that nothing was written. A failure after the first write is reported in the result.
 func Cancel(ctx context.Context, e Env, all bool) (CancelResult, error) {
@@ -128,12 +128,12 @@ func warnOfUnknownOrder(s *session.Session, partitions []state.TopicPartition) {
 		return
 	}
 	message := fmt.Sprintf("The preferred leader of %s can differ from before, "+
-		"because another tool started these moves", phrase.List("%s", partitions))
+		"because these moves are not in the journal", phrase.List("%s", partitions))
 	s.Emit(event.Event{Kind: event.Warning, Partitions: partitions, Message: message})
 }
 
 // movesToCancel returns the moves to cancel. The result unordered marks the partitions whose replica order before the
-// move is unknown. The result others lists the moves of other tools that are left alone.
+// move is unknown. The result others lists the moves that are left alone, because they are not in the journal.
 func movesToCancel(
 	s *session.Session, all bool,
 ) (toCancel []plans.Move, unordered map[state.TopicPartition]bool, others []state.TopicPartition) {
@@ -150,7 +150,7 @@ func movesToCancel(
 		case s.Recorded.OwnsMove(tp, p.Target()):
 			toCancel = append(toCancel, s.RecordedMove(tp))
 		default:
-			m, isOrderKnown := moveOfOtherTool(tp, p, lastKnown[tp])
+			m, isOrderKnown := unrecordedMove(tp, p, lastKnown[tp])
 			if !isOrderKnown {
 				unordered[tp] = true
 			}
@@ -179,9 +179,9 @@ func mayBeRolledBack(v *session.View, m plans.Move, p *state.Partition) bool {
 	return v.Unconfirmed[m.Topic] || state.SameSet(p.Replicas, oldAndNew)
 }
 
-// moveOfOtherTool describes a running move that ballast did not start. Kafka shows the old replicas, but not their
+// unrecordedMove describes a running move that is not in the journal. Kafka shows the old replicas, but not their
 // order. The order is known only if lastKnown has the same replicas, or if there is a single one.
-func moveOfOtherTool(
+func unrecordedMove(
 	tp state.TopicPartition, p *state.Partition, lastKnown []state.BrokerID,
 ) (m plans.Move, isOrderKnown bool) {
 	m = plans.Move{

@@ -25,7 +25,7 @@ type clusterModel struct {
 	forecast func() *state.DiskForecast
 	// ours reports whether ballast has started the move of a partition to the given replicas. See Options.Ours.
 	ours func(state.TopicPartition, []state.BrokerID) bool
-	// knowsOwnMoves is true if the configured journal was read. If not, ours can be false for ballast's own moves, too.
+	// knowsOwnMoves is Options.KnowsOwnMoves.
 	knowsOwnMoves bool
 	// inheritedCopies has the new replicas that a running move took over from the move that it replaced.
 	inheritedCopies map[state.TopicPartition][]state.BrokerID

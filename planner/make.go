@@ -82,7 +82,7 @@ func runStages(d *config.Desired, s *state.Snapshot, o Options, postponed postpo
 	p.Scope = postponed.narrow(scope, d, s)
 	c, topics := newScopedModel(d, s, p.Scope)
 	c.ours, c.inheritedCopies = o.Ours, o.InheritedCopies
-	c.knowsOwnMoves = o.Ours != nil && !o.OursIsIncomplete && !s.IsUnread(state.PartJournal)
+	c.knowsOwnMoves = o.KnowsOwnMoves
 	findOverflow(c, topics)
 	a := attempt{plan: p, cluster: c, topics: topics, postponed: postponed}
 	if !checkCluster(c, r) || !checkSites(c, topics, r) {
@@ -251,8 +251,8 @@ type Options struct {
 	ConfigDiagnostics []diag.Diagnostic
 	// Ours reports whether ballast started the move of a partition to these brokers. If it is nil, ballast started none.
 	Ours func(tp state.TopicPartition, target []state.BrokerID) bool
-	// OursIsIncomplete means that ballast may also have started moves for which Ours is false.
-	OursIsIncomplete bool
+	// KnowsOwnMoves is true if the configured journal was read. If not, Ours can be false for ballast's own moves, too.
+	KnowsOwnMoves bool
 	// InheritedCopies has the new replicas that ballast's running moves got from earlier moves. A move without any has
 	// no entry. See plans.RunningMove.Inherited.
 	InheritedCopies map[state.TopicPartition][]state.BrokerID

@@ -33,7 +33,7 @@ func (ws *workspace) openJournal(ctx context.Context, p *plans.Plan) error {
 		if err := ws.openLocalJournal(ws.Options.LocalJournal); err != nil {
 			return err
 		}
-		ws.Journal.IsStandIn = declared.Backend == config.KafkaJournal
+		ws.Journal.KnowsOwnMoves = declared.Backend != config.KafkaJournal
 		return nil
 	case declared.Backend != config.KafkaJournal:
 		// CI jobs keep the journal outside of the checkout, so that a pull request cannot supply a forged one.

@@ -164,7 +164,7 @@ func (seen *observation) readLive(ctx context.Context, ws *workspace, t *traffic
 		seen.facts = ws.newFactReader(t, snap)
 	}
 	seen.options.Ours = recorded.OwnsMove
-	seen.options.OursIsIncomplete = ws.Journal.IsStandIn
+	seen.options.KnowsOwnMoves = journalErr == nil && ws.Journal.KnowsOwnMoves
 	seen.options.InheritedCopies = recorded.InheritedCopies(snap)
 	seen.options.OursInLogDir = recorded.HasLogDirMove
 	seen.snapshot = temporary.WithoutHolds(snap, recorded.SortedSettings())

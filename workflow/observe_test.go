@@ -178,8 +178,8 @@ func TestALocalJournalInPlaceOfTheTopicCannotTellWhoHasStartedAMove(t *testing.T
 		report, err := status.Read(t.Context(), cluster.StatusSource(), nil)
 		cluster.Close()
 		must(t, err)
-		if report.JournalIsStandIn != isUnknown {
-			t.Errorf("with a %s journal, status has JournalIsStandIn = %t", backend, report.JournalIsStandIn)
+		if report.KnowsOwnMoves == isUnknown {
+			t.Errorf("with a %s journal, status has KnowsOwnMoves = %t", backend, report.KnowsOwnMoves)
 		}
 	}
 }

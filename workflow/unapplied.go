@@ -112,6 +112,7 @@ func (ws *workspace) assessOpenChanges(
 	}
 	open, err := m.Assess(planner.Options{
 		Ours:            seen.options.Ours,
+		KnowsOwnMoves:   seen.options.KnowsOwnMoves,
 		OursInLogDir:    seen.options.OursInLogDir,
 		InheritedCopies: seen.options.InheritedCopies,
 	})

@@ -52,9 +52,10 @@ type Log interface {
 // Journal reads and writes the records of a Log, and maintains the State that they add up to. It is not
 // safe for concurrent use.
 type Journal struct {
-	// IsStandIn is true for a local journal that is used in place of the configured topic, as during an outage. It
-	// lacks the records in that topic, so a move that it does not have can still be ballast's.
-	IsStandIn bool
+	// KnowsOwnMoves means that a move or a throttle which is not in this journal belongs to another tool. Open sets it.
+	// It must be false for a local journal that is used in place of the configured topic, as during an outage, because
+	// that topic can have more of ballast's moves. Only messages depend on it: ballast treats such a move the same way.
+	KnowsOwnMoves bool
 
 	log     Log
 	cluster string
@@ -91,7 +92,7 @@ func (s *fingerprint) add(text []byte) {
 
 // Open returns the journal of a cluster that is stored in log. It neither reads nor writes.
 func Open(log Log, clusterID string) *Journal {
-	return &Journal{log: log, cluster: clusterID, state: Empty()}
+	return &Journal{KnowsOwnMoves: true, log: log, cluster: clusterID, state: Empty()}
 }
 
 // Name returns the journal's path or topic, for messages.

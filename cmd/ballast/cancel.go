@@ -98,13 +98,14 @@ func confirmCancel(c *cli.Context, cluster *workflow.Cluster) error {
 	if err != nil {
 		return fail("Cannot read the journal", "%v", err)
 	}
-	toCancel, cancelledRepairs := listMoves(c, moves, snap, recorded)
+	knowsOwnMoves := cluster.Journal.KnowsOwnMoves
+	toCancel, cancelledRepairs := listMoves(c, moves, snap, recorded, knowsOwnMoves)
 	for _, m := range dirMoves {
 		ours := recorded.HasLogDirMove(m.Request())
 		if ours || c.Bool("all") {
 			toCancel++
 		}
-		printNotice(c, "  %s (started by %s)", render.LogDirMoveWords(m), render.Initiator(ours))
+		printNotice(c, "  %s (%s)", render.LogDirMoveWords(m), render.StartedBy(ours, knowsOwnMoves))
 	}
 	fmt.Fprintln(c.App.ErrWriter)
 	if len(cancelledRepairs) > 0 {
@@ -117,7 +118,7 @@ func confirmCancel(c *cli.Context, cluster *workflow.Cluster) error {
 // listMoves shows the moves between brokers, and returns how many the command would cancel. It also returns the
 // partitions that refuse writes and whose repair would be cancelled.
 func listMoves(
-	c *cli.Context, moves []state.OngoingReassignment, snap *state.Snapshot, recorded *journal.State,
+	c *cli.Context, moves []state.OngoingReassignment, snap *state.Snapshot, recorded *journal.State, knowsOwnMoves bool,
 ) (toCancel int, cancelledRepairs []state.TopicPartition) {
 	minISR := snap.MinISRs()
 	inherited := recorded.InheritedCopies(snap)
@@ -139,7 +140,7 @@ func listMoves(
 		case ours || c.Bool("all"):
 			toCancel++
 		}
-		printNotice(c, "  %s (started by %s%s)", render.MoveWords(m), render.Initiator(ours), note)
+		printNotice(c, "  %s (%s%s)", render.MoveWords(m), render.StartedBy(ours, knowsOwnMoves), note)
 	}
 	return toCancel, cancelledRepairs
 }

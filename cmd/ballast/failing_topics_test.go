@@ -31,6 +31,24 @@ func TestAPlanNamesWhatTheUserWroteAsItsReason(t *testing.T) {
 	})
 }
 
+func TestCancelWithALocalJournalDoesNotSayWhoStartedAMove(t *testing.T) {
+	t.Parallel()
+	onRemote(t, scene{}, func(r *remote) {
+		r.StallMove("orders", 0)
+		r.must(r.ForeignReassignment("orders", 0, 1, 2, 4))
+		cancel := "cancel -local-journal " + t.TempDir()
+		// Without a terminal, cancel lists the moves and then fails to ask.
+		r.expect(exitError, "cancel", "(started by another tool)")
+		for _, o := range []outcome{
+			r.expect(exitError, cancel, "(not in this journal)", "needs confirmation"),
+			r.expect(exitDone, cancel+" -auto-approve", "Cancelled 0 moves", "1 move continues"),
+			r.expect(exitDone, cancel+" -auto-approve -all", "Cancelled 1 move", "the move is not in the journal"),
+		} {
+			r.expectNot(o, "another tool")
+		}
+	})
+}
+
 func TestASnapshotDoesNotSayWhoStartedAMove(t *testing.T) {
 	t.Parallel()
 	onRemote(t, scene{}, func(r *remote) {

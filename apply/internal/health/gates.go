@@ -96,10 +96,7 @@ func (h *Health) RunningMove(tp state.TopicPartition) *event.Blocker {
 		return event.PartitionBlocker("own_move", tp, event.NoBroker, "",
 			"ballast is still moving it to %v", p.Target()).With(CancelOwnMoves).UntilMoved()
 	}
-	starter := "another tool"
-	if h.session.Journal.IsStandIn {
-		starter = "a run that is not in this journal"
-	}
+	starter := h.session.OtherStarter()
 	if down := state.Without(p.Adding, h.session.View.Live(p.Adding)); len(down) > 0 {
 		return event.PartitionBlocker("foreign_move", tp, down[0], "That move cannot finish unless the broker comes back.",
 			"%s is moving it to broker %d, which is down", starter, down[0]).

@@ -260,7 +260,7 @@ func (k *MoveLogDir) Check(t *step.Task) step.Observation {
 		k.brokers[id].stalled = cmp.Or(k.brokers[id].stalled, blocker)
 		return step.InProgress(blocker)
 	case log.Future != nil:
-		return step.Conflict("another tool is moving it to %q", log.Future.Path)
+		return step.Conflict("%s is moving it to %q", k.session.OtherStarter(), log.Future.Path)
 	case log.Dir == to:
 		return step.Completed
 	case log.Dir == nil:

@@ -276,7 +276,7 @@ func (k *Reassign) Check(t *step.Task) step.Observation {
 		}
 		return step.Completed
 	case p.InFlight() && t.Status == step.Submitted && !k.isEarlierRunning(m):
-		return step.Conflict("another tool is moving it to %v", p.Target())
+		return step.Conflict("%s is moving it to %v", k.session.OtherStarter(), p.Target())
 	case p.InFlight(), p.IsOn(t.Move.Before), k.isAtStartOrInterim(t, p):
 		// Either another move is in progress, and Gate deals with it. Or the partition is on replicas that this
 		// move can start from.

@@ -411,3 +411,16 @@ func TestProgressIsReportedAtMostOncePerSecond(t *testing.T) {
 		ExpectText(t, c.after.String(), f.Said(event.Progressed), c.want)
 	}
 }
+
+func TestAConflictBlamesAnotherToolOnlyIfTheJournalKnowsOwnMoves(t *testing.T) {
+	starters := map[bool]string{true: "another tool", false: "a run that is not in this journal"}
+	for knowsOwnMoves, starter := range starters {
+		f := NewFixture(t, "1,2")
+		f.Journal.KnowsOwnMoves = knowsOwnMoves
+		k := planMoves(f, "1,3")
+		m := moveOf(k, 0)
+		m.Status = step.Submitted
+		f.SetPartitions("1,2,4 adding=4")
+		Expect(t, "the conflict", k.Check(m.Task).Why, starter+" is moving it to [1 2 4]")
+	}
+}

@@ -29,8 +29,8 @@ type Slowdown struct {
 	Slowed []state.TopicPartition `json:"slowed,omitempty"`
 	// Repairs lists the moves that keep their rate, because their partitions refuse writes.
 	Repairs []state.TopicPartition `json:"repairs,omitempty"`
-	// Shared lists the moves that keep their rate, because a receiver also copies a repair, or has a replica that
-	// another tool throttles. Kafka has one rate per broker, so that repair or replica would be slowed too.
+	// Shared lists the moves that keep their rate, because a receiver also copies a repair, or has a throttled replica
+	// that is not in the journal. Kafka has one rate per broker, so that repair or replica would be slowed too.
 	Shared []state.TopicPartition `json:"shared,omitempty"`
 	// Others lists the moves that are not in the journal. A pause leaves them alone.
 	Others []state.TopicPartition `json:"others,omitempty"`

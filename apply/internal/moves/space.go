@@ -245,13 +245,14 @@ func (g *spaceGuard) findUnsafe(rate int64) (map[*move]string, error) {
 	return reasons, nil
 }
 
-// warnOfOtherTools warns once per log dir if one of the copies is unsafe, and another tool has started it.
+// warnOfOtherTools warns once per log dir if one of the copies is unsafe, and its move is not in the journal.
 func (g *spaceGuard) warnOfOtherTools(copies []disks.Replica, rate int64) {
+	starter := g.session.OtherStarter()
 	isOfOtherTool := func(r disks.Replica) bool { return !startedByBallast(g.session, g.inFlight[r].Task) }
 	for _, r := range lists.Filter(copies, isOfOtherTool) {
 		if why := g.whyCopyUnsafe(r, rate); why != "" && !g.warned[g.disks.Claims[r].Dir] {
 			g.warned[g.disks.Claims[r].Dir] = true
-			g.session.Advise(fmt.Sprintf("Another tool is moving %s, and %s", r.TopicPartition, why),
+			g.session.Advise(fmt.Sprintf("%s is being moved by %s, and %s", r.TopicPartition, starter, why),
 				diag.Remedy{Purpose: "Free space, or cancel all moves", Command: phrase.CancelAllCommand})
 		}
 	}

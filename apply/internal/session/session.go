@@ -193,6 +193,14 @@ func (s *Session) OwnsMove(tp state.TopicPartition) bool {
 	return p != nil && p.InFlight() && s.Recorded.OwnsMove(tp, p.Target())
 }
 
+// OtherStarter names, for messages, who has started a move that is not in the journal.
+func (s *Session) OtherStarter() string {
+	if s.Journal.KnowsOwnMoves {
+		return "another tool"
+	}
+	return "a run that is not in this journal"
+}
+
 // RecordMoves writes a record of the given kind about the given moves. It writes nothing if there are
 // none.
 func (s *Session) RecordMoves(kind journal.Kind, moves []plans.Move) error {

@@ -33,9 +33,9 @@ type Report struct {
 	Journal string `json:"journal,omitempty"`
 	// JournalError says why the journal could not be read. Ours is then false for all moves and throttles.
 	JournalError string `json:"journal_error,omitempty"`
-	// JournalIsStandIn means that a move or a throttle can be ballast's although Ours is false. See
-	// journal.Journal.IsStandIn.
-	JournalIsStandIn bool `json:"-"`
+	// KnowsOwnMoves is true if the configured journal was read. If not, Ours can be false for ballast's own moves and
+	// throttles, too.
+	KnowsOwnMoves bool `json:"-"`
 	// Holder is the run that holds the journal's lock. It is set only while an apply is unfinished.
 	Holder *Holder `json:"holder,omitempty"`
 	// Pause is the pause that is in effect, or nil.
@@ -255,8 +255,7 @@ func (rep *Report) describe(snap *state.Snapshot, d *config.Desired, recorded *j
 	rep.ClusterName = cmp.Or(d.Cluster.Name, snap.ClusterName)
 	rep.addMoves(snap, recorded, stored.replicas)
 	causes, others := findings.Triage(d, snap)
-	knowsOwnMoves := rep.Journal != "" && rep.JournalError == "" && !rep.JournalIsStandIn
-	if knowsOwnMoves { // Without the configured journal, ballast's own moves would look foreign.
+	if rep.KnowsOwnMoves { // Without the configured journal, ballast's own moves would look foreign.
 		foreign := lists.Filter(rep.Moves, func(m Move) bool { return !m.Ours })
 		partitions := lists.Map(foreign, func(m Move) state.TopicPartition { return m.TopicPartition })
 		causes = append(findings.StuckMoves(d, snap, partitions), causes...)
@@ -275,11 +274,11 @@ func (rep *Report) describe(snap *state.Snapshot, d *config.Desired, recorded *j
 // the result, because the snapshot can still show them.
 func (rep *Report) readJournal(ctx context.Context, j *journal.Journal, began time.Time) *journal.State {
 	rep.Journal = j.Name()
-	rep.JournalIsStandIn = j.IsStandIn
 	recorded, err := j.ReadAsOf(ctx, began)
 	if err != nil {
 		rep.JournalError = err.Error()
 	}
+	rep.KnowsOwnMoves = err == nil && j.KnowsOwnMoves
 	rep.Unfinished = recorded.Unfinished()
 	rep.Note = recorded.Note
 	rep.Pause = recorded.PauseAt(rep.TakenAt)

@@ -26,7 +26,7 @@ func PauseResult(w io.Writer, r apply.PauseResult, localJournal string, o layout
 		}
 		writeMoves("slowed, but not stopped", r.Slowed)
 		writeMoves("not slowed, because writes fail until the copy ends", r.Repairs)
-		writeMoves("not slowed, because a repair or another tool uses the same throttle", r.Shared)
+		writeMoves("not slowed, because a repair or another replica uses the same throttle", r.Shared)
 		writeMoves("not in the journal, and left alone", r.Others)
 		writeReason(t, r.Reason)
 		t.Blank()

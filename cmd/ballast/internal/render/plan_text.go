@@ -239,8 +239,8 @@ func writeInFlight(t *layout.Writer, moves []plans.InFlight) {
 	n := t.ShownCount(len(moves), layout.FoldItems)
 	for _, m := range moves[:n] {
 		line := partitionName(m.Topic, m.Partition) + ": " + moveChange(m.Adding, m.Removing)
-		if !m.StarterUnknown {
-			line += " (started by " + Initiator(m.Ours) + ")"
+		if knowsOwnMoves := !m.StarterUnknown; knowsOwnMoves {
+			line += " (" + StartedBy(m.Ours, knowsOwnMoves) + ")"
 		}
 		t.Line("  %s", line)
 	}

@@ -376,12 +376,13 @@ func CancelResult(w io.Writer, r apply.CancelResult, o layout.Options) error {
 			t.Command("Afterwards, run again", phrase.CancelCommand)
 		}
 		if n := len(r.Others); n > 0 {
-			t.Line("%s.", english.Plural(n, "move of another tool continues", "moves of other tools continue"))
+			t.Line("%s.", english.Plural(n, "move continues, because it is", "moves continue, because they are")+
+				" not in the journal")
 			t.Command("To cancel them, too", phrase.CancelAllCommand)
 		}
 		if n := len(r.Unordered); n > 0 {
 			t.Wrapped("", english.Plural(n, "partition can have", "partitions can have")+
-				" another preferred leader than before, because another tool started the move.")
+				" another preferred leader than before, because the move is not in the journal.")
 		}
 		writeHeldMinISR(t, r.HeldMinISR)
 		writeNotDone(t, "Not cancelled", r.Refused, nil)

@@ -298,15 +298,15 @@ func writeMoves(t *layout.Writer, r *status.Report) {
 	for _, m := range moves[:n] {
 		name := partitionName(m.Topic, m.Partition)
 		change := moveChange(m.Adding, m.Removing)
-		initiator := initiatorIn(r, m.Ours)
+		startedBy := initiator(m.Ours, r.KnowsOwnMoves)
 		for _, c := range m.Copies {
-			rows.Add(name, change, int32(c.Broker), copiedWords(c), measuredRate(c.Rate), secondsLeft(c.Left), initiator)
+			rows.Add(name, change, int32(c.Broker), copiedWords(c), measuredRate(c.Rate), secondsLeft(c.Left), startedBy)
 			// Only a move's first row has its name and its change.
 			name = ""
 			change = ""
 		}
 		if len(m.Copies) == 0 {
-			rows.Add(name, change, "", "", "", "", initiator)
+			rows.Add(name, change, "", "", "", "", startedBy)
 		}
 	}
 	t.Table("  ", rows)

@@ -33,9 +33,10 @@ func writeThrottles(t *layout.Writer, r *status.Report) {
 func throttleTable(o layout.Options, r *status.Report) layout.Table {
 	out := layout.NewTable(layout.Left("throttle"), layout.Left("value"), layout.Left("set by"), layout.Left("on"))
 	addRow := func(value string, same []temporary.Throttle) {
-		out.Add(quoteIfNeeded(same[0].Name), value, initiatorIn(r, same[0].Ours), throttledResources(o, same))
+		setBy := initiator(same[0].Ours, r.KnowsOwnMoves)
+		out.Add(quoteIfNeeded(same[0].Name), value, setBy, throttledResources(o, same))
 	}
-	nameAndInitiator := func(t temporary.Throttle) string { return t.Name + Initiator(t.Ours) }
+	nameAndInitiator := func(t temporary.Throttle) string { return t.Name + initiator(t.Ours, r.KnowsOwnMoves) }
 	for _, ofConfig := range lists.GroupBy(r.Throttles, nameAndInitiator) {
 		values := lists.GroupBy(ofConfig, func(t temporary.Throttle) string { return t.Value })
 		hasManyValues := o.ShownCount(len(values), layout.FoldSimilar) < len(values)

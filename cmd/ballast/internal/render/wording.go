@@ -11,7 +11,6 @@ import (
 
 	"ballast/internal/phrase"
 	"ballast/state"
-	"ballast/workflow/report/status"
 )
 
 // This file formats durations, rates, changes and names, so that they read the same in all views.
@@ -162,22 +161,23 @@ func moveChange(adding, removing []state.BrokerID) string {
 	return cmp.Or(strings.Join(parts, ", "), "reorders its replicas")
 }
 
-// Initiator names who started a move or set a throttle.
-func Initiator(ours bool) string {
-	if ours {
+// initiator names who started a move or set a throttle. For knowsOwnMoves, see journal.Journal.KnowsOwnMoves.
+func initiator(ours, knowsOwnMoves bool) string {
+	switch {
+	case ours:
 		return "ballast"
+	case knowsOwnMoves:
+		return "another tool"
 	}
-	return "another tool"
+	return "unknown"
 }
 
-// initiatorIn is like Initiator, but returns "unknown" if the report lacks the configured journal. Only that journal
-// shows which moves and throttles are ballast's.
-func initiatorIn(r *status.Report, ours bool) string {
-	lacksJournal := r.JournalError != "" || r.JournalIsStandIn
-	if lacksJournal && !ours {
-		return "unknown"
+// StartedBy returns words such as "started by ballast", for a line about a move.
+func StartedBy(ours, knowsOwnMoves bool) string {
+	if !ours && !knowsOwnMoves {
+		return "not in this journal"
 	}
-	return Initiator(ours)
+	return "started by " + initiator(ours, knowsOwnMoves)
 }
 
 // quoteIfNeeded quotes a name only if it could be misread without quotes. It returns "-" for an empty name.
