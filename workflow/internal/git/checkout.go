@@ -306,7 +306,7 @@ func (c *Checkout) CheckAncestor(ctx context.Context, commit string) error {
 	case !objectID.MatchString(commit):
 		return merge.Unusable("%q is not a commit", commit)
 	}
-	if isOlder, err := c.Precedes(ctx, commit, c.Head); isOlder || err != nil {
+	if isOlder, err := c.isAncestor(ctx, commit, c.Head); isOlder || err != nil {
 		return err
 	}
 	isNewer, err := c.isAncestor(ctx, c.Head, commit)
@@ -315,6 +315,9 @@ func (c *Checkout) CheckAncestor(ctx context.Context, commit string) error {
 		return err
 	case isNewer:
 		return merge.Unusable("commit %.12s is newer than the checkout, which is at %.12s", commit, c.Head)
+	}
+	if err := c.requireWholeHistory(ctx, commit); err != nil {
+		return err
 	}
 	return merge.Unusable("commit %.12s is not an ancestor of the checkout, which is at %.12s", commit, c.Head)
 }
