@@ -29,17 +29,12 @@ func (r *failureRisk) adviceOnRackRules(t *state.Topic) string {
 	survivorsNeeded := r.survivorsNeeded(t)
 	const tooMany = "Topic %q has too many replicas in one rack because of %s. Change that setting."
 	for _, pin := range rules.Pin {
-		if r.cluster.survivorsOfRackFailure(pin) < survivorsNeeded {
+		if survivorsOfRackFailure(r.cluster.countPerRack(pin)) < survivorsNeeded {
 			return fmt.Sprintf(tooMany, t.Name, "replicas.pin")
 		}
 	}
 	if len(rules.PerRack) > 0 {
-		total, inFullestRack := 0, 0
-		for _, count := range rules.PerRack {
-			total += count
-			inFullestRack = max(inFullestRack, count)
-		}
-		if survivors := total - inFullestRack; survivors < survivorsNeeded {
+		if survivorsOfRackFailure(rules.PerRack) < survivorsNeeded {
 			return fmt.Sprintf(tooMany, t.Name, "replicas.per_rack")
 		}
 		return "" // per_rack fixes the replicas in each rack, and these counts are safe.
@@ -102,15 +97,24 @@ func (r *failureRisk) allowedBrokersPerRack(rules *config.Replicas) []int {
 	return slices.Sorted(maps.Values(counts))
 }
 
-// survivorsOfRackFailure returns how many of the given brokers are left after the worst failure of one rack.
-func (c *cluster) survivorsOfRackFailure(brokers []state.BrokerID) int {
+// countPerRack counts the given brokers in each rack. Brokers without a known rack are counted under "".
+func (c *cluster) countPerRack(brokers []state.BrokerID) map[string]int {
 	counts := map[string]int{}
-	most := 0
 	for _, id := range brokers {
-		if rack := c.racks.Get(id); rack != "" {
-			counts[rack]++
-			most = max(most, counts[rack])
+		counts[c.racks.Get(id)]++
+	}
+	return counts
+}
+
+// survivorsOfRackFailure returns how many replicas are left after the rack with the most replicas fails. The replicas
+// under "" have no known rack, and count as survivors.
+func survivorsOfRackFailure(replicasPerRack map[string]int) int {
+	total, inFullestRack := 0, 0
+	for rack, count := range replicasPerRack {
+		total += count
+		if rack != "" {
+			inFullestRack = max(inFullestRack, count)
 		}
 	}
-	return len(brokers) - most
+	return total - inFullestRack
 }
