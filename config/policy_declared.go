@@ -38,19 +38,25 @@ func (d *Desired) CheckDeclared() (failures []diag.Diagnostic) {
 	return failures
 }
 
-// certainFailures evaluates a policy whose input is partly unknown. If the condition reads an unknown value, it
-// returns only violations and drops evaluation errors. With the real value, those errors might not occur.
+// certainFailures evaluates a policy whose input is partly unknown. It drops the evaluation errors that might not
+// occur with the real values.
 func (p *Policy) certainFailures(in PolicyInput) []diag.Diagnostic {
+	failures := p.Evaluate(in)
+	isViolation := func(d diag.Diagnostic) bool { return d.Code == "policy" }
+	if slices.ContainsFunc(failures, isViolation) {
+		// The condition is false, so any other error is from error_message. That can read an inherited config,
+		// which only the cluster knows.
+		return lists.Filter(failures, isViolation)
+	}
 	ctx := &hcl.EvalContext{Variables: in.declared}
 	isUnknown := func(r policyRead) bool {
 		v, _ := r.path.TraverseAbs(ctx) // After an error, the value is unknown.
 		return !v.IsWhollyKnown()
 	}
 	if slices.ContainsFunc(p.reads, isUnknown) {
-		isViolation := func(d diag.Diagnostic) bool { return d.Code == "policy" }
-		return lists.Filter(p.Evaluate(in), isViolation)
+		return nil
 	}
-	return p.Evaluate(in)
+	return failures
 }
 
 // unknownPolicyValues returns the variables of a policy, with their types but without values.

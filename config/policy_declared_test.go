@@ -40,6 +40,20 @@ func TestAPolicyFailsWithoutAClusterOnlyIfTheFilesDecide(t *testing.T) {
 	}
 }
 
+func TestAMessageThatReadsAnInheritedConfigAddsNoErrorWithoutACluster(t *testing.T) {
+	const text = `
+topic "a" { config = { "retention.ms" = "1d" } }
+policy "p" {
+  condition     = topic.config["retention.ms"] < 1000
+  error_message = "too long for ${topic.config["cleanup.policy"]}"
+}
+`
+	got := loadValid(t, text).CheckDeclared()
+	if len(got) != 1 || got[0].Code != "policy" {
+		t.Errorf("failures = %v, want only the violation of the policy", got)
+	}
+}
+
 func TestAPolicyNamesOnlyCodesAndActionsThatExist(t *testing.T) {
 	for condition, valid := range map[string]string{
 		`change.action != WORD`:                                              "delete",
