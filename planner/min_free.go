@@ -59,10 +59,11 @@ func checkMinFree(c *clusterModel, disks *diskPlan, sim *simulation, r *diagnost
 		return
 	}
 	fullest := slices.MaxFunc(dirs, func(a, b overfilledDir) int { return cmp.Compare(a.percentUsed(), b.percentUsed()) })
-	detail := fullest.describe()
+	largest := slices.MaxFunc(fullest.copies, func(a, b *logdirs.Replica) int { return cmp.Compare(a.Size, b.Size) })
+	detail := fullest.describe() + " " + describeLargestCopy(largest.TopicPartition, largest.Size)
 	brokers := slices.Compact(lists.Map(dirs, func(dir overfilledDir) state.BrokerID { return dir.layout.owner.ID }))
 	if others := state.Without(brokers, []state.BrokerID{fullest.layout.owner.ID}); len(others) > 0 {
-		detail += fmt.Sprintf(" They would also leave too little on %s.", phrase.Brokers(others))
+		detail += fmt.Sprintf(" The plan would also leave too little on %s.", phrase.Brokers(others))
 	}
 	refusal := diskFullError(c, disks, sim, fullest.layout.owner, detail)
 	refusal.Remedies = append(refusal.Remedies, diag.Remedy{

@@ -157,6 +157,15 @@ func TestACopyThatCanWaitLeavesFivePercentFree(t *testing.T) {
 	}
 }
 
+func TestAnErrorAboutDiskSpaceNamesTheLargestCopy(t *testing.T) {
+	s := cluster(2, 0, withSize(topic("a", on(1)), 5), withSize(topic("b", on(1)), 20), withSize(topic("c", on(1)), 5))
+	d := drain(desired(declaredTopic("a", 1, 1), declaredTopic("b", 1, 1), declaredTopic("c", 1, 1)), 1)
+	tooFull := diagnostic(t, planOf(d, withFreeSpace(s, 500, 70)), "disk_full")
+	mentions(t, tooFull, "must leave 5 % free", "The largest copy is b-0 (20 GB).")
+	doesNotFit := diagnostic(t, planOf(d, withFreeSpace(s, 500, 25)), "disk_full")
+	mentions(t, doesNotFit, "It has 25 GB free", "The largest copy is b-0 (20 GB).")
+}
+
 // Log dir /a of broker 1 has 100 GB. Its other log dir can take 70 GB before it is 95 % full.
 func TestTheDrainOfALogDirLeavesFivePercentFree(t *testing.T) {
 	for brokers, wantCopies := range map[int]int{1: 0, 2: 3} {

@@ -116,17 +116,29 @@ func failDiskFull(c *clusterModel, disks *diskPlan, sim *simulation, r *diagnost
 	full := disks.layouts[slices.IndexFunc(disks.layouts, lacksSpaceForFirst)]
 	var bytes int64
 	var names []state.TopicPartition
+	largest := first
 	for _, m := range sim.copiesTo(full.owner) {
 		bytes += m.Space()
 		names = append(names, m.partition())
+		if m.Space() > largest.Space() {
+			largest = m
+		}
 	}
 	detail := fmt.Sprintf("%s, but the plan copies %s to it (disk_headroom = %g): %s.",
 		describeFree(spaceOf(c, full.owner), full.use), phrase.Bytes(bytes), full.Headroom, phrase.List("%s", names))
+	if len(names) > 1 {
+		detail += " " + describeLargestCopy(largest.partition(), largest.Space())
+	}
 	if len(full.Dirs) > 1 {
 		detail += fmt.Sprintf(" A replica must fit into one log dir, and none has %s left for %s.",
 			phrase.Bytes(state.DiskNeeded(first.Space(), full.Headroom)), first.partition())
 	}
 	r.list = append(r.list, diskFullError(c, disks, sim, full.owner, detail))
+}
+
+// describeLargestCopy names the copy that takes the most space on a full disk, so that the user knows what to change.
+func describeLargestCopy(partition state.TopicPartition, bytes int64) string {
+	return fmt.Sprintf("The largest copy is %s (%s).", partition, phrase.Bytes(bytes))
 }
 
 // diskFullError returns the error about a broker with too little space. It adds advice to the given detail.
