@@ -373,8 +373,7 @@ func (l *loop) start() error {
 		if tasks, err = l.failUnconsented(tasks); err != nil {
 			return err
 		}
-		// The gates have used one broker's view. A task waits for a later round unless a second read confirms its ISRs.
-		tasks = session.ConfirmedByOthers(l.session, tasks, func(t *step.Task) string { return t.Topic })
+		tasks = l.withConfirmedISRs(tasks)
 		if err := l.send(q.kind, tasks); err != nil {
 			return err
 		}
@@ -385,6 +384,19 @@ func (l *loop) start() error {
 		}
 	}
 	return nil
+}
+
+// withConfirmedISRs returns the tasks for which a second read confirms the ISRs, because the gates have used only one
+// broker's view. The other tasks wait for a later round.
+func (l *loop) withConfirmedISRs(tasks []*step.Task) []*step.Task {
+	dependsOnAllISRs := func(t *step.Task) bool {
+		kind, ok := t.Kind.(step.ClusterWide)
+		return ok && kind.DependsOnAllISRs(t.Step)
+	}
+	if slices.ContainsFunc(tasks, dependsOnAllISRs) && !session.AllConfirmedByOthers(l.session) {
+		tasks = slices.DeleteFunc(tasks, dependsOnAllISRs)
+	}
+	return session.ConfirmedByOthers(l.session, tasks, func(t *step.Task) string { return t.Topic })
 }
 
 // ready returns the pending tasks of a queue that wait neither for another task nor for a gate. It notes

@@ -91,6 +91,28 @@ func TestARefusalForACordonIsRetriedOnlyBriefly(t *testing.T) {
 	ExpectText(t, "failure", l.tasks[0].Failure, "cordoned")
 }
 
+func TestADefaultMinISRIsWrittenOnlyIfTwoBrokersConfirmTheISRs(t *testing.T) {
+	for name, c := range map[string]struct {
+		key, othersShow string
+		writes          int
+	}{
+		"they confirm the view": {state.MinISRConfig, "1,2", 1},
+		"the ISR has shrunk":    {state.MinISRConfig, "1,2 isr=1", 0},
+		"another default":       {"message.max.bytes", "1,2 isr=1", 1},
+	} {
+		f := NewFixture(t, "1,2")
+		edit := plans.StepConfig{Name: c.key, Before: new("1"), After: new("2")}
+		entity := state.Entity{Block: state.BrokerDefaults.Block}
+		f.Plan.Values = []plans.ValueChange{{Entity: entity, Values: []plans.ValueEdit{{StepConfig: edit}}}}
+		change := plans.Step{Kind: plans.SetValues, Address: plans.EntityAddress(entity), Config: []plans.StepConfig{edit}}
+		l := loopOf(f, change)
+		l.tasks[0].Seen = step.StageNotStarted
+		f.Stub.Live = NewFixture(t, c.othersShow).Stub.Live
+		f.Must(l.start())
+		Expect(t, name, f.Stub.Writes, c.writes)
+	}
+}
+
 func TestTheLoopRunsStepsInTheirOrder(t *testing.T) {
 	f := NewFixture(t, "1,2 isr=2,1")
 	deletion := StepOf(plans.DeleteTopic)

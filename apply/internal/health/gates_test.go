@@ -200,6 +200,23 @@ func TestTheGateOfTheDefaultMinISR(t *testing.T) {
 	Expect(t, "without a snapshot", GateOf(f.Health.DefaultMinISRGate(2)), "unknown")
 }
 
+func TestTheGateOfTheDefaultMinISRUsesTheISRsOfThisRound(t *testing.T) {
+	for name, c := range map[string]struct{ earlier, now, topicNow, want string }{
+		"the ISR has shrunk":     {"1,2", "1,2 isr=1", "orders", "min_isr_change"},
+		"the ISR has grown":      {"1,2 isr=1", "1,2", "orders", "open"},
+		"the topic is new":       {"1,2", "1,2 isr=1", "fares", "min_isr_change"},
+		"the view lacks a topic": {"1,2", "1,2", "fares", "unknown"},
+	} {
+		earlier := NewFixture(t, c.earlier)
+		earlier.Orders.Config[state.MinISRConfig] = state.ConfigValue{Value: "1", Source: state.SourceCluster}
+		f := NewFixture(t, c.now)
+		f.Orders.Name = c.topicNow
+		f.Health.SetSnapshotWithELR(earlier.View)
+		f.Advance(time.Second)
+		Expect(t, name, GateOf(f.Health.DefaultMinISRGate(2)), c.want)
+	}
+}
+
 func TestAHoldOfAMinISRNamesThePartitionThatWouldAcceptWrites(t *testing.T) {
 	f := NewFixture(t, "4,5", "1,2 isr=1")
 	ExpectText(t, "gate", f.Health.MinISRHoldGate("orders", 2, 1), "orders-1: its replica on broker 2 is out of sync")

@@ -36,6 +36,8 @@ func (h *Health) MinISRGate(topic string, before, after int) *event.Blocker {
 
 // DefaultMinISRGate is like MinISRGate, for the cluster's default. Every topic without an override
 // inherits the new value. The change also clears the eligible leader replicas of all other topics.
+//
+// Only the configs come from wholeCluster, which can be several rounds old. The ISRs come from this round's view.
 func (h *Health) DefaultMinISRGate(newDefault int) *event.Blocker {
 	whole := h.wholeCluster()
 	isClusterUnreadable := len(whole.Brokers) == 0
@@ -43,20 +45,30 @@ func (h *Health) DefaultMinISRGate(newDefault int) *event.Blocker {
 		return event.ClusterBlocker("unknown", event.NoBroker, "Check that the brokers answer.",
 			"the topics that inherit it cannot be read")
 	}
-	for i := range whole.Topics {
-		t := &whole.Topics[i]
-		before, known := t.MinISR()
-		after := newDefault
-		if !known {
-			before = 1 // Assume the worst case: the topic accepts writes now, and will inherit the new default.
-		} else if t.Config[state.MinISRConfig].Source == state.SourceTopic {
-			after = before // The topic's override stays in effect.
-		}
-		if closed := h.partitionsGate(t, before, after); closed != nil {
+	// Either read can lack a topic that was just created.
+	for _, topic := range lists.SortedUnique(slices.Concat(whole.TopicNames(), h.session.View.TopicNames())) {
+		before, after := minISRsWithDefault(whole.Topic(topic), newDefault)
+		if closed := h.MinISRGate(topic, before, after); closed != nil {
 			return closed
 		}
 	}
 	return nil
+}
+
+// minISRsWithDefault returns a topic's min ISR before and after the cluster's default changes. If the topic is nil or
+// its min ISR is unknown, it assumes the worst case: the topic accepts writes now, and will inherit the new default.
+func minISRsWithDefault(t *state.Topic, newDefault int) (before, after int) {
+	if t == nil {
+		return 1, newDefault
+	}
+	before, known := t.MinISR()
+	switch {
+	case !known:
+		return 1, newDefault
+	case t.Config[state.MinISRConfig].Source == state.SourceTopic:
+		return before, before // The topic's override stays in effect.
+	}
+	return before, newDefault
 }
 
 // partitionsGate checks each partition of a topic for a change of its min ISR between two known values.

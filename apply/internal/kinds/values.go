@@ -34,6 +34,7 @@ type SetValues struct {
 var (
 	_ step.Conditional = (*SetValues)(nil)
 	_ step.Destroyer   = (*SetValues)(nil)
+	_ step.ClusterWide = (*SetValues)(nil)
 )
 
 // brokerValues is one broker's answer about one kind of values. Its map is indexed by entity, then by key.
@@ -202,6 +203,10 @@ func (k *SetValues) Gate(t *step.Task) *event.Blocker {
 		return nil
 	}
 	return k.health.DefaultMinISRGate(v.NumberAfter())
+}
+
+func (k *SetValues) DependsOnAllISRs(s *plans.Step) bool {
+	return k.change(s).InheritedAs(state.MinISRConfig) != nil
 }
 
 func (k *SetValues) Request(ctx context.Context, tasks []*step.Task) ([]error, error) {

@@ -26,6 +26,14 @@ func ConfirmedByOthers[T any](s *Session, items []T, topicOf func(T) string) []T
 	})
 }
 
+// AllConfirmedByOthers is like ConfirmedByOthers, for a write that affects every topic. It reports whether two
+// brokers confirm all ISRs of the view.
+func AllConfirmedByOthers(s *Session) bool {
+	topics := s.View.TopicNames()
+	confirmed := confirmedTopics(s, topics)
+	return lists.All(topics, func(name string) bool { return confirmed[name] })
+}
+
 // confirmedTopics returns the topics whose ISRs two brokers confirm. It returns none if too few answer.
 func confirmedTopics(s *Session, topics []string) map[string]bool {
 	confirmed := map[string]bool{}

@@ -49,6 +49,11 @@ func NewView(snap *state.Snapshot, at time.Time) *View {
 	return v
 }
 
+// TopicNames returns the names of all topics.
+func (v *View) TopicNames() []string {
+	return lists.Map(v.Topics, func(t state.Topic) string { return t.Name })
+}
+
 // Leader returns the leader of a partition, or state.NoLeader.
 func (v *View) Leader(tp state.TopicPartition) state.BrokerID {
 	if p := v.Partition(tp); p != nil {

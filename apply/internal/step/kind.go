@@ -63,6 +63,14 @@ type Destroyer interface {
 	Unconsented(s *plans.Step, live *state.Snapshot) string
 }
 
+// ClusterWide is a kind whose steps have no topic, but can affect all topics.
+type ClusterWide interface {
+	Kind
+	// DependsOnAllISRs reports whether the gate of a step checks the ISRs of all topics. If so, the loop has two
+	// brokers confirm them right before the request.
+	DependsOnAllISRs(s *plans.Step) bool
+}
+
 // Copier is a kind whose tasks copy data. Such tasks take long, and can continue after the run has ended.
 type Copier interface {
 	Kind
