@@ -86,32 +86,32 @@ func (ws *workspace) setJournal(log journal.Log) {
 	}
 	ws.topicLog, _ = log.(*kafka.Log) // It is nil for a local file.
 	ws.Journal = journal.Open(log, ws.Client.ClusterID())
-	ws.Journal.LimitRestores(ws.declaredMinISR())
+	ws.Journal.LimitRestores(ws.declaredMinISR, ws.inheritedMinISR())
 }
 
-// declaredMinISR returns a function that looks up the declared min ISR of a topic. When the journal restores
-// a min ISR that was lowered temporarily, it never goes above the declared value. Otherwise a forged record could
-// stop producers with a min ISR that is too high.
-//
-// The function reads the cluster only for a topic that inherits its min ISR, and keeps the result for later calls.
-func (ws *workspace) declaredMinISR() journal.DeclaredMinISR {
+// declaredMinISR looks up the declared min ISR of a topic. See journal.DeclaredMinISR.
+func (ws *workspace) declaredMinISR(topic string) (override *string, isDeclared bool) {
+	d := ws.Loaded.Desired
+	t := d.Topic(topic)
+	if t == nil && !d.Mentions(topic) {
+		t, _ = d.UndeclaredRules(topic) // A defaults block can set the min ISR of an undeclared topic.
+	}
+	if t == nil {
+		return nil, false
+	}
+	if value, isSet := t.Config[state.MinISRConfig]; isSet {
+		return &value, true
+	}
+	// An ignored config has no declared value, not even the inherited one.
+	isIgnored := topicconfig.IsForeignKey(state.MinISRConfig, t.IgnoreConfig)
+	return nil, !isIgnored
+}
+
+// inheritedMinISR returns a function that reads the min ISR of topics without an override from the cluster. The
+// function keeps the result for later calls.
+func (ws *workspace) inheritedMinISR() journal.InheritedMinISR {
 	var inheritance *state.Inheritance
-	return func(ctx context.Context, topic string) (state.ConfigValue, bool) {
-		d := ws.Loaded.Desired
-		t := d.Topic(topic)
-		if t == nil && !d.Mentions(topic) {
-			t, _ = d.UndeclaredRules(topic) // A defaults block can set the min ISR of an undeclared topic.
-		}
-		if t == nil {
-			return state.ConfigValue{}, false
-		}
-		if value, isSet := t.Config[state.MinISRConfig]; isSet {
-			return state.ConfigValue{Value: value, Source: state.SourceTopic}, true
-		}
-		if topicconfig.IsForeignKey(state.MinISRConfig, t.IgnoreConfig) {
-			// An ignored config has no declared value, not even the inherited one.
-			return state.ConfigValue{Source: state.SourceTopic}, false
-		}
+	return func(ctx context.Context) (state.ConfigValue, bool) {
 		if inheritance == nil {
 			snap, err := ws.Client.Snapshot(ctx)
 			if err != nil {

@@ -484,7 +484,39 @@ func TestAMinISRIsRestoredToNoMoreThanTheDeclaredValue(t *testing.T) {
 		"a lower default":  {state.ConfigValue{Value: "2", Source: state.SourceCluster}, nil},
 	} {
 		j := Open(log, "c1")
-		j.LimitRestores(func(context.Context, string) (state.ConfigValue, bool) { return c.declared, c.declared.Value != "" })
+		override := hold.OwnValue(map[string]state.ConfigValue{state.MinISRConfig: c.declared})
+		j.LimitRestores(
+			func(string) (*string, bool) { return override, c.declared.Value != "" },
+			func(context.Context) (state.ConfigValue, bool) { return c.declared, true })
+		s, err := j.Read(t.Context())
+		must(t, err)
+		if got := s.Setting(hold.Key).Prior; !state.SameOverride(got, c.want) {
+			t.Errorf("%s: it restores %s, want %s", name, state.QuoteValue(got), state.QuoteValue(c.want))
+		}
+	}
+}
+
+func TestARestoreRemovesAMinISROnlyIfTheDeclaredOneIsStillToCome(t *testing.T) {
+	for name, c := range map[string]struct {
+		declared  *string
+		inherited string
+		want      *string
+	}{
+		"the files set none":           {nil, "3", nil},
+		"the default is lower":         {new("3"), "2", nil},
+		"the default is the same":      {new("2"), "2", new("2")},
+		"the default is higher":        {new("2"), "3", new("2")},
+		"the default is unknown":       {new("2"), "", new("2")},
+		"it claims the declared value": {new("4"), "2", new("4")},
+	} {
+		hold := temporary.Setting{Key: temporary.MinISRKey("a"), Inherited: &state.ConfigValue{Value: "1"}, Ours: []string{"1", "4"}}
+		write := Record{Kind: KindWrite, Write: &Write{Op: OpSet, Settings: []temporary.Setting{hold}}}
+		j := Open(logOf(t, Empty().checkpoint("c1"), write), "c1")
+		j.LimitRestores(
+			func(string) (*string, bool) { return c.declared, true },
+			func(context.Context) (state.ConfigValue, bool) {
+				return state.ConfigValue{Value: c.inherited}, c.inherited != ""
+			})
 		s, err := j.Read(t.Context())
 		must(t, err)
 		if got := s.Setting(hold.Key).Prior; !state.SameOverride(got, c.want) {

@@ -73,8 +73,9 @@ type Journal struct {
 	// nextCheckpointBytes is the size of the records at which to consider the next checkpoint.
 	nextCheckpointBytes int
 
-	// declaredMinISR is nil unless LimitRestores was called.
-	declaredMinISR DeclaredMinISR
+	// These two are nil unless LimitRestores was called.
+	declaredMinISR  DeclaredMinISR
+	inheritedMinISR InheritedMinISR
 }
 
 // fingerprint identifies a list of records. Read uses it to skip the replay if the log has not changed.

@@ -9,35 +9,65 @@ import (
 	"ballast/state"
 )
 
-// DeclaredMinISR returns the min.insync.replicas that the configuration gives a topic, either as an
-// override or by inheritance. It returns false if the value is not declared or is unknown.
-type DeclaredMinISR func(ctx context.Context, topic string) (state.ConfigValue, bool)
+// DeclaredMinISR returns the min.insync.replicas that the configuration sets on a topic, or nil if the topic must
+// inherit its value. It returns false if the configuration says nothing about the topic's min ISR.
+type DeclaredMinISR func(topic string) (override *string, isDeclared bool)
+
+// InheritedMinISR returns the min.insync.replicas of topics without an override. It returns false if that is unknown.
+type InheritedMinISR func(ctx context.Context) (state.ConfigValue, bool)
 
 // LimitRestores caps the value to which a temporarily lowered min ISR is restored. After this call, Read
 // replaces a recorded earlier value with the declared one, if the declared one is lower. Without the cap, anybody
 // who can write to the journal could make ballast raise a min ISR and stop a topic's producers.
-func (j *Journal) LimitRestores(declared DeclaredMinISR) { j.declaredMinISR = declared }
+func (j *Journal) LimitRestores(declared DeclaredMinISR, inherited InheritedMinISR) {
+	j.declaredMinISR = declared
+	j.inheritedMinISR = inherited
+}
 
 func (j *Journal) limitRestores(ctx context.Context, settings map[temporary.Key]temporary.Setting) {
 	if j.declaredMinISR == nil {
 		return
 	}
 	for key, s := range settings {
-		if !s.IsMinISR() || s.Prior == nil {
+		if !s.IsMinISR() {
 			continue
 		}
-		limit, declared := j.declaredMinISR(ctx, s.Of)
-		if !declared || number(*s.Prior) <= number(limit.Value) {
-			continue
+		override, isDeclared := j.declaredMinISR(s.Of)
+		switch {
+		case !isDeclared: // There is no limit.
+		case override == nil:
+			settings[key] = j.limitedToInherited(ctx, s)
+		case !j.restoresLessThan(ctx, s, *override):
+			s.Prior, s.Inherited = override, nil
+			settings[key] = s
 		}
-		if limit.Source == state.SourceTopic {
-			s.Prior = &limit.Value
-		} else {
-			// The topic inherits the declared value, so a restore removes the override.
-			s.Prior, s.Inherited = nil, &limit
-		}
-		settings[key] = s
 	}
+}
+
+// limitedToInherited caps the restore of a topic that must inherit its min ISR.
+func (j *Journal) limitedToInherited(ctx context.Context, s temporary.Setting) temporary.Setting {
+	if s.Prior == nil {
+		return s
+	}
+	inherited, known := j.inheritedMinISR(ctx)
+	if known && number(*s.Prior) > number(inherited.Value) {
+		s.Prior, s.Inherited = nil, &inherited // The restore now removes the override.
+	}
+	return s
+}
+
+// restoresLessThan reports whether a restore is known to leave the min ISR below the topic's declared override. That
+// is normal for a run that stops before it has set the declared value.
+func (j *Journal) restoresLessThan(ctx context.Context, s temporary.Setting, declared string) bool {
+	if s.Prior != nil {
+		return number(*s.Prior) < number(declared)
+	}
+	// Without a prior value, the restore removes the override.
+	if wouldRemoveDeclared := s.IsOurs(&declared); wouldRemoveDeclared {
+		return false
+	}
+	inherited, known := j.inheritedMinISR(ctx) // Ask the cluster, because s.Inherited can be forged too.
+	return known && number(inherited.Value) < number(declared)
 }
 
 // number parses the value of a min ISR that Setting.Validate has accepted.

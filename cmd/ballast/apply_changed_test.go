@@ -660,6 +660,20 @@ func TestAForgedMinISRIsNotRestoredAboveTheDeclaredOne(t *testing.T) {
 	b.checkConfig("a", state.MinISRConfig, "1")
 }
 
+func TestAForgedJournalDoesNotRemoveADeclaredMinISR(t *testing.T) {
+	b := newBranch(t, topicWith("a", "min_insync_replicas = 1"))
+	b.setByHand("a", state.MinISRConfig, "1")
+	b.editJournal(func(j *journal.Journal, s *journal.State) error {
+		held := temporary.Setting{Key: temporary.MinISRKey("a"), Ours: []string{"1"}}
+		write := &journal.Write{Op: journal.OpSet, Settings: []temporary.Setting{held}}
+		return j.Append(t.Context(), journal.Record{Kind: journal.KindWrite, Write: write})
+	})
+	b.job(exitDone, "")
+	if got := b.box.Snapshot().Topic("a").Overrides()[state.MinISRConfig]; got != "1" {
+		t.Errorf("the topic's own min ISR is %q, want the declared 1", got)
+	}
+}
+
 func TestATargetRunsBetweenAnInterruptAndTheResume(t *testing.T) {
 	b := newBranch(t, topicA+topicB+drain1)
 	b.box.StallMove("a", 0)
