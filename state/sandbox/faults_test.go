@@ -252,3 +252,13 @@ func TestAnOrderlyShutdownIsKnownAtOnce(t *testing.T) {
 	l.restart(6)
 	l.is("t", 0, ids(6, 1), ids(1, 6))
 }
+
+func TestOnlyAKnownBrokerCanBeReconnected(t *testing.T) {
+	l := newLab(t)
+	if err := l.Reconnect(1); err != nil {
+		t.Errorf("broker 1 exists, but Reconnect fails: %v", err)
+	}
+	if l.Reconnect(99) == nil {
+		t.Error("broker 99 does not exist, but Reconnect succeeds")
+	}
+}

@@ -60,9 +60,14 @@ func (s *Sandbox) CutOff(id state.BrokerID, n int) error {
 	return nil
 }
 
-// Reconnect ends CutOff.
-func (s *Sandbox) Reconnect(id state.BrokerID) {
+// Reconnect ends CutOff. It fails if the broker is unknown.
+func (s *Sandbox) Reconnect(id state.BrokerID) error {
 	c, unlock := s.lock()
 	defer unlock()
-	c.byID[int32(id)].outdated = nil
+	b := c.byID[int32(id)]
+	if b == nil {
+		return fmt.Errorf("sandbox: unknown broker %d", id)
+	}
+	b.outdated = nil
+	return nil
 }
