@@ -1,6 +1,7 @@
 package throttle
 
 import (
+	"maps"
 	"math"
 	"slices"
 	"time"
@@ -99,7 +100,9 @@ func (r *Rates) StartSlowly() {
 //  2. endPauseIfDrained and changeRate judge by the new reading. The pause ends first, since a paused rate only falls.
 //  3. The note methods record the outcome, so they need the new rate.
 func (r *Rates) Steer(now time.Time, readings map[state.BrokerID]delay.Reading) {
-	for id, b := range r.brokers {
+	// The brokers share r.highest, so their order affects the rates.
+	for _, id := range slices.Sorted(maps.Keys(r.brokers)) {
+		b := r.brokers[id]
 		wasHigh, rateBefore := b.isHigh, b.rate
 		b.extendRamp(now)
 		if b.paused {

@@ -922,3 +922,21 @@ func TestTheWorstReadingExplainsALowRateUntilTheRateRecovers(t *testing.T) {
 		t.Errorf("after the recovery, the worst reading is still %+v", r)
 	}
 }
+
+func TestTheSameReadingsGiveTheSameRates(t *testing.T) {
+	rates := func() [2]float64 {
+		l := newLink(100 * mb)
+		l.run(1)
+		for _, b := range l.brokers {
+			b.rampUntil = time.Time{} // At rest, a broker's step depends on the best throughput of all brokers.
+		}
+		l.run(300)
+		return [2]float64{l.brokers[1].rate, l.brokers[2].rate}
+	}
+	first := rates()
+	for range 20 {
+		if again := rates(); again != first {
+			t.Fatalf("the same run ends at the rates %v and %v", first, again)
+		}
+	}
+}
