@@ -283,6 +283,14 @@ func TestLongValuesShowWhatDiffers(t *testing.T) {
 	}
 }
 
+func TestALongValueThatStaysTheSameShowsItsNewSource(t *testing.T) {
+	long := new(strings.Repeat("0:1,", 20))
+	pin := plans.ConfigChange{Name: "k", Before: long, BeforeSource: state.SourceDefault, After: long, AfterSource: state.SourceTopic, Pins: true}
+	checkShown(t, configWords(pin), true, "(default) -> ", "(now set on the topic)")
+	reset := plans.ConfigChange{Name: "k", Before: long, BeforeSource: state.SourceTopic, After: long, AfterSource: state.SourceDefault}
+	checkShown(t, configWords(reset), true, " -> ", "(default)")
+}
+
 func TestNarrowTerminalsLoseTheLeastImportantColumns(t *testing.T) {
 	got := draw(t, longSample(), layout.Options{Width: 60})
 	if !strings.Contains(got, "hidden columns: peak, sends") || strings.Contains(got, "hidden columns: data") {

@@ -23,10 +23,11 @@ func configWords(k plans.ConfigChange) string {
 		after += " (now set on the topic)"
 	}
 	isLong := func(value *string) bool { return value != nil && len(*value) > longValue }
+	keepsValue := k.Pins || state.SameOverride(k.Before, k.After) // Only its source changes, which a diff would hide.
 	switch {
 	case k.Before == nil && k.BeforeSource == "":
 		return after
-	case isLong(k.Before) && isLong(k.After):
+	case isLong(k.Before) && isLong(k.After) && !keepsValue:
 		return inlineDiff(*k.Before, *k.After)
 	}
 	return valueWithSource(k.Name, k.Before, k.BeforeSource) + " -> " + after
