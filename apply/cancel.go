@@ -19,7 +19,8 @@ import (
 
 // CancelResult describes what Cancel did, and what it left in the cluster.
 type CancelResult struct {
-	// Exit is ExitStopped if a move or a temporary setting is left, and ExitDone otherwise.
+	// Exit is ExitStopped after a failure, or if Refused, Repairs, Throttles or HeldMinISR has an entry. Otherwise it
+	// is ExitDone.
 	Exit     Exit                   `json:"exit"`
 	Canceled []state.TopicPartition `json:"canceled,omitempty"`
 	// Refused lists the moves that continue, because Kafka refused to cancel them or because cancelling
@@ -84,17 +85,8 @@ func Cancel(ctx context.Context, e Env, all bool) (CancelResult, error) {
 			return CancelResult{}, err
 		}
 	}
-	cancelled, refused, err := moves.Cancel(s, toCancel)
-	res.Canceled = lists.Map(cancelled, plans.Move.Key)
-	res.Refused = append(res.Refused, refused...)
-	res.Unordered = lists.Filter(res.Canceled, func(tp state.TopicPartition) bool { return unordered[tp] })
-	warnOfUnknownOrder(s, res.Unordered)
-	if err == nil {
-		dirMoves, refused, err = moves.CancelLogDirMoves(s, dirMoves)
-		res.Canceled = append(res.Canceled, moves.PartitionsOfDirMoves(dirMoves)...)
-		res.Refused = append(res.Refused, refused...)
-	}
-	temp := newParts(s, Options{Plan: &plans.Plan{}}).settings // Restoring temporary settings needs no plan.
+	err = cancelMoves(s, toCancel, dirMoves, unordered, &res)
+	temp := settingsWithoutPlan(s)
 	if err == nil && s.Recorded.Begin != nil {
 		err = endCancel(s, temp, &res)
 	}
@@ -111,6 +103,32 @@ func Cancel(ctx context.Context, e Env, all bool) (CancelResult, error) {
 	return res, nil
 }
 
+// cancelMoves cancels the moves between brokers, and then the moves between log dirs. It adds the outcome to res, even
+// if it fails.
+func cancelMoves(
+	s *session.Session, toCancel []plans.Move, dirMoves []plans.LogDirMove,
+	unordered map[state.TopicPartition]bool, res *CancelResult,
+) error {
+	cancelled, refused, err := moves.Cancel(s, toCancel)
+	res.Canceled = lists.Map(cancelled, plans.Move.Key)
+	res.Refused = append(res.Refused, refused...)
+	res.Unordered = lists.Filter(res.Canceled, func(tp state.TopicPartition) bool { return unordered[tp] })
+	warnOfUnknownOrder(s, res.Unordered)
+	if err != nil {
+		return err
+	}
+	cancelledDirMoves, refusedDirMoves, err := moves.CancelLogDirMoves(s, dirMoves)
+	res.Canceled = append(res.Canceled, moves.PartitionsOfDirMoves(cancelledDirMoves)...)
+	res.Refused = append(res.Refused, refusedDirMoves...)
+	return err
+}
+
+// settingsWithoutPlan returns the temporary settings for a command that only restores them. That needs no plan, so an
+// empty plan is enough.
+func settingsWithoutPlan(s *session.Session) *settings.Settings {
+	return newParts(s, Options{Plan: &plans.Plan{}}).settings
+}
+
 // preemptAndObserve takes the lock from the run that holds it, and reads the moves in progress.
 func preemptAndObserve(s *session.Session) error {
 	if err := s.Preempt(); err != nil {
@@ -119,7 +137,7 @@ func preemptAndObserve(s *session.Session) error {
 	if err := s.Observe(moves.CancelTimeout); err != nil {
 		return err
 	}
-	// Read the metadata a second time, in case the first answer lacked a topic.
+	// ObserveMoves waits for the list of moves. It also rereads the metadata, in case the first answer lacked a topic.
 	return moves.ObserveMoves(s)
 }
 
@@ -248,9 +266,9 @@ func endCancel(s *session.Session, temp *settings.Settings, res *CancelResult) e
 	if err := temp.ReleaseAll(wanted); err != nil {
 		return err
 	}
-	stillRunning := len(s.Recorded.Moves) // RecordLost has taken the ended moves out of s.Recorded.
-	runsMoreThanRepairs := len(res.Refused) > 0 || stillRunning > len(res.Repairs)
-	if runsMoreThanRepairs || s.Recorded.Complete() {
+	// RecordLost has taken the ended moves out of s.Recorded.Moves, so that has only the moves that still run.
+	runningExceptRepairs := len(s.Recorded.Moves) - len(res.Repairs)
+	if len(res.Refused) > 0 || runningExceptRepairs > 0 || s.Recorded.Complete() {
 		return nil
 	}
 	return s.Record(journal.Record{Kind: journal.KindEnd, Holder: &s.Holder, Cancelled: true})

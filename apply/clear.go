@@ -43,19 +43,21 @@ func ClearThrottles(
 		return nil, err
 	}
 	// The user can take minutes to choose, and a move can start in that time. So read the cluster again.
-	live, err := s.SnapshotOf(nil)
+	live, err := s.SnapshotOf(nil) // This reads all topics. With nil, it waits for the configs and size of none.
 	if err != nil {
 		return nil, err
 	}
 	if err := checkUnused(chosen, session.NewView(live, s.Clock.Now())); err != nil {
 		return nil, err
 	}
-	if hasBegun := s.Recorded.Begin != nil; !hasBegun {
+	if s.Recorded.Begin == nil {
 		if err := s.Begin(&journal.Begin{}); err != nil {
 			return nil, err
 		}
 	}
-	removed, err := removeThrottles(s, newParts(s, Options{Plan: &plans.Plan{}}).settings, chosen)
+	// Removing throttles needs only the settings part of a run, so the plan is empty.
+	tempSettings := newParts(s, Options{Plan: &plans.Plan{}}).settings
+	removed, err := removeThrottles(s, tempSettings, chosen)
 	mustStayResumable := s.Recorded.Unfinished() // An apply cannot be resumed after an end record.
 	if err == nil && !mustStayResumable {
 		err = s.Record(journal.Record{Kind: journal.KindEnd})
@@ -135,6 +137,7 @@ func checkUnused(throttles []temporary.Throttle, v *session.View) error {
 	}
 	for _, b := range v.Brokers {
 		if b.Alive && b.LogDirs == nil {
+			// noteUse completes the sentence with "needs THROTTLE".
 			use := fmt.Sprintf("broker %d does not report its log dirs, and a move between them", b.ID)
 			noteUse(use, temporary.LogDirRateKey(b.ID))
 		}
@@ -168,7 +171,7 @@ func checkUnused(throttles []temporary.Throttle, v *session.View) error {
 func removeThrottles(
 	s *session.Session, temp *settings.Settings, chosen []temporary.Throttle,
 ) ([]temporary.Key, error) {
-	// Treat each throttle as a temporary setting that ballast has made. Restoring that setting removes the throttle.
+	// Reuse the code that restores ballast's own temporary settings. That code needs a record for each throttle.
 	records := lists.Map(chosen, func(t temporary.Throttle) temporary.Setting {
 		return temporary.Setting{Key: t.Key(), Prior: t.Prior, Ours: []string{t.Value}}
 	})

@@ -36,8 +36,8 @@ type stepState struct {
 	active bool
 	// awaitsOnlyBrokers means that the controller has carried out all active tasks, and only brokers are behind.
 	awaitsOnlyBrokers bool
-	// unmetNeed is a task that has not succeeded and that the run no longer waits for, or nil.
-	unmetNeed *step.Task
+	// unsuccessful is the first task that is neither active nor has succeeded, such as a failed one. It can be nil.
+	unsuccessful *step.Task
 }
 
 func newDependencies(steps []plans.Step, tasks []*step.Task) dependencies {
@@ -110,8 +110,8 @@ func (s *stepTasks) updateTask(i int) {
 		if w.counterparts != nil {
 			earlier = stateOf(w.counterparts[i])
 		}
-		if earlier.unmetNeed != nil && w.mustSucceed {
-			t.UnmetNeed = earlier.unmetNeed
+		if earlier.unsuccessful != nil && w.mustSucceed {
+			t.UnmetNeed = earlier.unsuccessful
 		}
 		// An urgent task starts once the controller has carried out the earlier tasks, even if brokers are still behind.
 		overtakes := earlier.awaitsOnlyBrokers && t.IsUrgent()
@@ -130,13 +130,13 @@ func stateOf(tasks ...*step.Task) (s stepState) {
 			continue
 		}
 		if !t.Active() {
-			s.unmetNeed = cmp.Or(s.unmetNeed, t)
+			s.unsuccessful = cmp.Or(s.unsuccessful, t)
 			continue
 		}
 		s.active = true
 		_, isCopy := t.Kind.(step.Copier)
-		// A late task was carried out, and only waits for brokers that are behind. A copy is the exception, because a
-		// copy that somebody has cancelled also looks late.
+		// Late usually means that the controller has carried out the task, and only brokers are behind. For a copy, Late
+		// proves nothing: somebody may have cancelled the copy instead.
 		isCarriedOut := t.Late && !isCopy
 		allCarriedOut = allCarriedOut && isCarriedOut
 	}

@@ -3,8 +3,8 @@
 //
 // A run is a loop of rounds. Each round reads the cluster, finishes the tasks that are done, starts
 // those that are ready, and waits. A first run, a resumed run and a run on another machine all use the
-// same loop. The journal (package journal) records what the cluster does not show. Read step/kind.go
-// and loop.go first.
+// same loop. The journal (package journal) records what the cluster does not show. Read
+// internal/step/kind.go and loop.go first.
 //
 // This package and its sub-packages use these terms:
 //
@@ -17,10 +17,10 @@
 //	blocker    the reason why a gate is closed
 //	late       carried out by the controller, but not yet shown by the brokers
 //	postponed  blocked for so long that the run no longer waits for the task
-//	hold       a min.insync.replicas that is lowered temporarily, while a topic gains replicas
+//	hold       a temporary override that holds min.insync.replicas down while a topic gains replicas
 //	ours       started or set by ballast, according to the journal
 //
-// The files are:
+// The main files are:
 //
 //	run.go        the start of a run; parts.go builds its parts from the sub-packages
 //	preflight.go  the checks that can refuse a plan before the first write

@@ -15,7 +15,7 @@ import (
 
 // ElectResult describes what Elect did.
 type ElectResult struct {
-	// Exit is ExitStopped if a partition still lacks its preferred leader, and ExitDone otherwise.
+	// Exit is ExitStopped if a partition still lacks its preferred leader, or after an error. Otherwise it is ExitDone.
 	Exit    Exit                   `json:"exit"`
 	Elected []state.TopicPartition `json:"elected,omitempty"`
 	// Left lists the partitions whose preferred leader was not elected, with the reasons.
@@ -57,12 +57,16 @@ func Elect(
 			return ElectResult{}, err
 		}
 	}
-	r := newParts(s, Options{Plan: p})
-	r.settings.KeepAll = true // Throttles and min ISRs in the journal belong to another run's moves.
-	l := newLoop(r, []step.Kind{kinds.NewElectLeaders(r.session, r.health, r.leaderChanges)}, nil)
+	run := newParts(s, Options{Plan: p})
+	// Do not restore the throttles and min ISRs in the journal. They belong to another run's moves.
+	run.settings.KeepAll = true
+	elections := kinds.NewElectLeaders(run.session, run.health, run.leaderChanges)
+	l := newLoop(run, []step.Kind{elections}, nil) // This plan has no answers from earlier runs.
 	err = l.runRounds()
 	if ownsJournal && !s.JournalLost {
-		err = cmp.Or(err, r.session.Record(journal.Record{Kind: journal.KindEnd})) // Elections leave nothing to resume.
+		// Record the end even after an error, because elections leave nothing to resume.
+		recordErr := run.session.Record(journal.Record{Kind: journal.KindEnd})
+		err = cmp.Or(err, recordErr)
 	}
 	var res ElectResult
 	for _, t := range l.tasks {
@@ -84,11 +88,11 @@ func Elect(
 // electionSteps returns a step for each wanted topic with partitions that need an election.
 func electionSteps(v *session.View, wanted func(topic string, leader state.BrokerID) bool) []plans.Step {
 	var out []plans.Step
-	for tp, p := range v.Partitions {
+	for tp, p := range v.Partitions { // The iterator yields the partitions topic by topic.
 		if !p.NeedsElection() || !wanted(tp.Topic, p.Replicas[0]) {
 			continue
 		}
-		isNextTopic := len(out) == 0 || out[len(out)-1].Topic != tp.Topic // The partitions come topic by topic.
+		isNextTopic := len(out) == 0 || out[len(out)-1].Topic != tp.Topic
 		if isNextTopic {
 			out = append(out, plans.Step{
 				ID:      len(out) + 1,

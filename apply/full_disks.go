@@ -22,7 +22,7 @@ func fullDisks(l *loop) (warnings []string) {
 	}
 	live, err := l.session.Cluster.Snapshot(l.session.ReadCtx)
 	if err != nil {
-		live = &state.Snapshot{} // The run's last readings then decide alone.
+		live = &state.Snapshot{} // An empty snapshot gives no forecasts, so newFullDisk uses the last readings.
 	}
 	// Each partition gets the higher of two write rates: its growth during the run, or the last rate of its producers.
 	live.MeasureGrowth(l.job.Initial.Snapshot, l.session.Clock.Now().Sub(l.job.Initial.At))
@@ -46,11 +46,12 @@ func fullDisks(l *loop) (warnings []string) {
 		slices.SortStableFunc(filling, func(a, b fullDisk) int { return cmp.Compare(a.fullIn, b.fullIn) })
 		first := filling[0]
 		growing := findings.FastestGrowing(first.forecast, first.fullIn)
-		when := fmt.Sprintf(", and fills up in %s. %s", phrase.Roughly(first.fullIn), growing)
-		warnings = append(warnings, describeFullDisks(filling, when, "Also full within an hour"))
+		lead := fmt.Sprintf("%s, and fills up in %s. %s", describeFreeSpace(first), phrase.Roughly(first.fullIn), growing)
+		warnings = append(warnings, fullDiskWarning(lead, "Also full within an hour", filling[1:]))
 	}
 	if len(nearlyFull) > 0 {
-		warnings = append(warnings, describeFullDisks(nearlyFull, ".", "Also nearly full"))
+		lead := describeFreeSpace(nearlyFull[0]) + "."
+		warnings = append(warnings, fullDiskWarning(lead, "Also nearly full", nearlyFull[1:]))
 	}
 	return warnings
 }
@@ -73,14 +74,16 @@ func newFullDisk(dir *disks.LogDir, forecast *state.Disk) fullDisk {
 	return d
 }
 
-// describeFullDisks returns one warning, with the figures of the first log dir and the names of the others. The
-// argument ending completes the sentence about the first log dir. The other names follow othersLabel.
-func describeFullDisks(full []fullDisk, ending, othersLabel string) string {
-	first := full[0]
-	free, total := phrase.Bytes(first.Usable.Bytes), phrase.Bytes(first.Total.Bytes)
-	text := fmt.Sprintf("The %s has only %s of %s free%s", first, free, total, ending)
-	if len(full) > 1 {
-		text += fmt.Sprintf(" %s: %s.", othersLabel, phrase.List("%s", full[1:]))
+// describeFreeSpace returns a sentence without a full stop.
+func describeFreeSpace(d fullDisk) string {
+	return fmt.Sprintf("The %s has only %s of %s free", d, phrase.Bytes(d.Usable.Bytes), phrase.Bytes(d.Total.Bytes))
+}
+
+// fullDiskWarning joins the lead, which describes one log dir, the names of the other log dirs, and advice.
+func fullDiskWarning(lead, othersLabel string, others []fullDisk) string {
+	text := lead
+	if len(others) > 0 {
+		text += fmt.Sprintf(" %s: %s.", othersLabel, phrase.List("%s", others))
 	}
 	return text + " If a log dir fills up, it goes offline. Lower the retention, or add disk space."
 }

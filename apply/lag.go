@@ -24,7 +24,11 @@ import (
 // A write counts as undone only if the same broker first shows it, and later does not. Any other missing write is late,
 // and its task waits at the gate "metadata". After state.LagTimeout without progress, the task fails as "not verified".
 
-// lagWatch keeps track of which brokers show the writes of unfinished tasks.
+// lagWatch keeps track of which brokers show the writes of unfinished tasks. In each round, the loop calls:
+//  1. watch, while it checks the tasks
+//  2. update, after the checks
+//  3. gate, before it starts a task
+//  4. askBrokers, before it sleeps
 type lagWatch struct {
 	session *session.Session
 	// isThrottled is true if the run throttles its copies. A copy then starts only after its receivers show the
@@ -94,7 +98,8 @@ func (w *lagWatch) isOverdue(since time.Time) bool {
 	return w.session.View.At.Sub(session.Latest(since, w.lastCatchUp)) >= state.LagTimeout
 }
 
-// whyNotVerified returns the failure of a task whose write is overdue. otherCause can be "".
+// whyNotVerified returns the failure of a task whose write is overdue. otherCause is an optional sentence that names
+// another possible cause.
 func whyNotVerified(sighted *sightings, otherCause string) string {
 	who := "the brokers"
 	if len(sighted.behind) > 0 {
@@ -111,7 +116,7 @@ func whyNotVerified(sighted *sightings, otherCause string) string {
 // update sums up a round's checks, and makes the late tasks wait at the gate.
 func (w *lagWatch) update(tasks []*step.Task) {
 	now := w.session.View.At
-	// Keep watching only the submitted tasks, and the pending tasks that the view contradicts.
+	// Stop watching the finished tasks, and the pending tasks for which the view shows nothing unexpected.
 	maps.DeleteFunc(w.watched, func(t *step.Task, _ *sightings) bool {
 		isPendingAsPlanned := t.Status == step.Pending && t.MismatchSince.IsZero()
 		return t.Finished() || isPendingAsPlanned
@@ -131,10 +136,10 @@ func (w *lagWatch) update(tasks []*step.Task) {
 	slices.Sort(w.behind)
 	w.blocker = event.MetadataBlocker(w.behind, "the "+describeTasks(delayed))
 	for _, t := range delayed {
-		// A copy looks stalled until its receiver has learned of it. The lag is the real cause, so it replaces the
-		// task's own blocker, unless that blocker is a pause.
-		looksStalled := t.Blocker != nil && t.Blocker.Gate != event.PauseGate
-		if t.Late || looksStalled {
+		// Report the lag in place of the task's own blocker. For example, a copy looks stalled while its receiver is
+		// behind, but the lag is the real cause.
+		hasBlockerOtherThanPause := t.Blocker != nil && t.Blocker.Gate != event.PauseGate
+		if t.Late || hasBlockerOtherThanPause {
 			t.WaitFor(w.blocker, now)
 		}
 	}
@@ -142,8 +147,9 @@ func (w *lagWatch) update(tasks []*step.Task) {
 
 // hasBrokersBehind reports whether brokers are behind with a task. There are two cases:
 //   - The task is late: the view lacks its write.
-//   - The view shows the task in progress, but another broker still did not after session.LateAfter. This case
-//     ends when the wait is overdue, so that one broker cannot hold up the run forever.
+//   - The view shows the task in progress, but some broker lacks the write. That broker gets session.LateAfter from
+//     the start of the watch to catch up. This case ends when the wait is overdue, so that one broker cannot hold up
+//     the run forever.
 func (w *lagWatch) hasBrokersBehind(t *step.Task) bool {
 	sighted := w.watched[t]
 	if sighted == nil {
@@ -155,12 +161,13 @@ func (w *lagWatch) hasBrokersBehind(t *step.Task) bool {
 	if t.Seen != step.StageInProgress || len(sighted.behind) == 0 {
 		return false
 	}
-	seenBehindFor := sighted.lastAsked.Sub(sighted.since)
-	return seenBehindFor >= session.LateAfter && !w.isOverdue(sighted.since)
+	hadTimeToCatchUp := sighted.lastAsked.Sub(sighted.since) >= session.LateAfter
+	return hadTimeToCatchUp && !w.isOverdue(sighted.since)
 }
 
-// gate closes for a task that could undo the last move of its partition. It also closes for a task that would give more
-// work to a broker that is behind, unless the task is urgent.
+// gate returns why a task must wait for the brokers' metadata before it starts, or nil. There are two reasons:
+//   - The view may not show the partition's last move yet, and the task's request could undo that move.
+//   - The task would put a replica on a broker that is behind. An urgent task does not wait for this reason.
 func (w *lagWatch) gate(t *step.Task) *event.Blocker {
 	kindName := t.Kind.Info().Kind
 	sendsReplicaList := kindName == plans.Reassign || kindName == plans.Demote
@@ -177,18 +184,17 @@ func (w *lagWatch) gate(t *step.Task) *event.Blocker {
 	return nil
 }
 
-// askBrokers asks single brokers about the watched tasks, for the next round. While all tasks go as planned, it only
-// looks for a witness: one broker that shows the new copies, and so can later prove that they were cancelled.
+// askBrokers asks single brokers about the watched tasks, and records their answers for the next round.
 func (w *lagWatch) askBrokers() {
 	if len(w.watched) == 0 {
 		return
 	}
 	some := w.session.SomeBrokers()
-	witness := some[:min(len(some), 1)] // One broker, if there is any.
+	witnessCandidate := some[:min(len(some), 1)] // One broker, if there is any.
 	brokersByTask := map[*step.Task][]state.BrokerID{}
 	topicsByBroker := map[state.BrokerID][]string{}
 	for t := range w.watched {
-		brokersByTask[t] = w.brokersToAsk(t, witness)
+		brokersByTask[t] = w.brokersToAsk(t, witnessCandidate)
 		for _, id := range brokersByTask[t] {
 			topicsByBroker[id] = append(topicsByBroker[id], t.Topic)
 		}
@@ -213,7 +219,10 @@ func (w *lagWatch) askBrokers() {
 }
 
 // brokersToAsk returns the brokers whose metadata can tell more about a task.
-func (w *lagWatch) brokersToAsk(t *step.Task, witness []state.BrokerID) []state.BrokerID {
+//
+// A witness is a live broker that has shown the task's write. If the write later disappears from the witness, somebody
+// has undone the write. candidate has at most one broker, which is asked if the task has no witness yet.
+func (w *lagWatch) brokersToAsk(t *step.Task, candidate []state.BrokerID) []state.BrokerID {
 	v, sighted := w.session.View, w.watched[t]
 	kind, isPlacer := t.Kind.(step.Placer)
 	_, isCopier := t.Kind.(step.Copier)
@@ -223,22 +232,28 @@ func (w *lagWatch) brokersToAsk(t *step.Task, witness []state.BrokerID) []state.
 	case t.Topic == "", t.Step == nil:
 		return nil
 	case looksChanged, isLatePlacement:
+		// The view is not as expected. Compare all brokers, to tell lag from a real change.
 		return v.LiveBrokers()
 	}
 	copiesToBrokers := isPlacer && isCopier && len(kind.Receivers(t)) > 0
-	if !copiesToBrokers || w.isOverdue(sighted.since) {
-		return nil
+	if !copiesToBrokers {
+		return nil // The remaining cases are only about copies to other brokers.
+	}
+	if w.isOverdue(sighted.since) {
+		return nil // The run no longer waits for brokers to show this task.
 	}
 	if w.hasBrokersBehind(t) {
+		// More brokers may be behind, so ask each broker that has not shown the write yet.
 		return state.Without(v.LiveBrokers(), sighted.shownBy)
 	}
+	// The copy goes as planned. Check that its receivers know of it, and that it has a witness.
 	var brokers []state.BrokerID
 	if !w.isThrottled { // With a throttle, the receivers have already proved that they are not behind.
 		brokers = v.Live(state.Without(kind.Receivers(t), sighted.shownBy))
 	}
 	hasWitness := len(v.Live(sighted.shownBy)) > 0
 	if !hasWitness {
-		brokers = state.Union(brokers, witness...)
+		brokers = state.Union(brokers, candidate...)
 	}
 	return brokers
 }
@@ -265,7 +280,7 @@ func metadataOfEach(s *session.Session, topics map[state.BrokerID][]string) map[
 	readers.SetLimit(session.ParallelReads)
 	for id, names := range topics {
 		readers.Go(func() error {
-			unique := slices.Compact(slices.Sorted(slices.Values(names)))
+			unique := slices.Compact(slices.Sorted(slices.Values(names))) // If names is nil, so is unique.
 			// With a single broker to choose from, MetadataFromTwo returns at most one answer.
 			answers := s.Cluster.MetadataFromTwo(s.ReadCtx, []state.BrokerID{id}, unique)
 			mu.Lock()

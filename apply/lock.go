@@ -35,7 +35,7 @@ func lockAndObserve(s *session.Session) error {
 
 // Lock takes the journal's lock, and returns what earlier runs have recorded. Call it to plan while
 // holding the lock, and then pass the same journal to Run. The error is a *Refusal if another run holds
-// the lock for longer than e.LockTimeout.
+// the lock for longer than e.LockTimeout. The journal still holds the lock after Lock returns.
 func Lock(ctx context.Context, e Env) (*journal.State, error) {
 	s, err := startSession(ctx, e)
 	if err != nil {

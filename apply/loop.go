@@ -78,7 +78,7 @@ func newLoop(r parts, kinds []step.Kind, answers map[journal.Request]journal.Out
 		tasks := kind.Tasks(r.job.StepsOf(name))
 		for _, t := range tasks {
 			t.Kind = kind
-			if isOfEarlierRun := t.Step == nil; isOfEarlierRun {
+			if isOfEarlierRun(t) {
 				t.Unrelated = hasTargets(r.job.Plan) // A run with -target does not wait for such a move.
 				// A move that is not in the plan is only watched. Otherwise a forged journal could make
 				// the run send a request that nobody has reviewed.
@@ -102,6 +102,12 @@ func newLoop(r parts, kinds []step.Kind, answers map[journal.Request]journal.Out
 }
 
 func isUnfinished(t *step.Task) bool { return !t.Finished() }
+
+// isOfEarlierRun reports whether a task watches a move that an earlier run has started, and that is not in the plan.
+func isOfEarlierRun(t *step.Task) bool { return t.Step == nil }
+
+// wasAccepted reports whether Kafka's reply says that it is doing the task's work, or has done it.
+func wasAccepted(t *step.Task) bool { return t.Reply == step.Confirmed || t.Reply == step.CarriedOut }
 
 // runRounds repeats a round until no task is left to wait for: it reads the cluster, finishes the tasks
 // that are done, starts those that are ready, and sleeps. It returns nil, or the reason why it stopped
@@ -143,7 +149,7 @@ func (l *loop) nextWait() time.Duration {
 // as possible when gates and requests use it.
 func (l *loop) observeAll() error {
 	for _, q := range l.queues {
-		unfinished := slices.DeleteFunc(slices.Clone(q.tasks), (*step.Task).Finished)
+		unfinished := lists.Filter(q.tasks, isUnfinished)
 		if err := q.kind.Read(unfinished); err != nil {
 			return err
 		}
@@ -253,33 +259,39 @@ func (l *loop) updateStatus(t *step.Task, seen step.Observation) {
 		switch {
 		case t.Status == step.Pending:
 			t.MismatchSince = time.Time{}
-		case t.Reply != step.Unconfirmed: // Kafka has taken the request, but does not show its effect.
+		case wasAccepted(t): // The cluster does not show the request's effect.
 			l.awaitWrite(t, seen)
-		case t.MismatchLasts(now): // The request got no answer, and has shown no effect within the grace period.
-			l.retry(t, errors.New("its request got no answer"))
+		default: // The request got no answer, and shows no effect so far.
+			isPastGracePeriod := t.NoteMismatch(now)
+			if isPastGracePeriod {
+				l.retry(t, errors.New("its request got no answer"))
+			}
 		}
 	}
 }
 
-// awaitWrite handles a task whose request was carried out, but whose effect the cluster does not show. The task waits,
-// unless it is known to be undone or has waited for too long.
+// awaitWrite handles a task whose request was carried out, but whose effect the cluster does not show. Either a broker
+// is behind, or somebody has reverted the write. The longer the effect is missing, the more happens:
+//   - After session.LateAfter, the task is late, and waits for the brokers that are behind.
+//   - After session.MetadataGracePeriod, the task fails if the write counts as reverted.
+//   - After state.LagTimeout without progress, the task is overdue, and fails in any case.
 func (l *loop) awaitWrite(t *step.Task, seen step.Observation) {
 	now := l.session.View.At
-	isPastGracePeriod := t.MismatchLasts(now) // The first call for a mismatch also sets t.MismatchSince.
+	isPastGracePeriod := t.NoteMismatch(now)
 	t.Late = now.Sub(t.MismatchSince) >= session.LateAfter
 	sightings := l.lag.watch(t, seen.Answers)
 	info := t.Kind.Info()
-	// In two cases, a task that looks not started counts as undone without proof from single brokers:
-	//   - It is a move of an earlier run. The run watches it only to remove its throttle afterwards.
-	//   - The broker carries out the write without the controller. Stale metadata then cannot hide the write.
-	isOfEarlierRun := t.Step == nil
-	countsAsUndone := seen.Stage == step.StageNotStarted && (isOfEarlierRun || info.BypassesMetadata)
+	// Usually, a write counts as reverted only with proof: one broker has shown it, and no longer does.
+	// A move of an earlier run needs no proof, because the run watches it only to remove its throttle.
+	// A write that bypasses the controller needs none either, because stale metadata cannot hide such a write.
+	needsNoProof := isOfEarlierRun(t) || info.BypassesMetadata
+	isPresumedReverted := needsNoProof && seen.Stage == step.StageNotStarted
 	switch {
-	case isPastGracePeriod && (countsAsUndone || sightings.isUndone()):
+	case isPastGracePeriod && (isPresumedReverted || sightings.isUndone()):
 		l.failOutdated(t, info.WhyReverted)
 	case l.lag.isOverdue(t.MismatchSince):
 		l.failOutdated(t, whyNotVerified(sightings, seen.Why))
-	case !t.Late:
+	case !t.Late: // A late task gets its blocker from lagWatch.update.
 		t.WaitFor(nil, now)
 	}
 }
@@ -288,7 +300,8 @@ func (l *loop) awaitWrite(t *step.Task, seen step.Observation) {
 // once the other brokers show the same, or have had enough time for that.
 func (l *loop) awaitAgreement(t *step.Task, seen step.Observation) {
 	isDisputed := l.lag.watch(t, nil).isDisputed
-	if !t.MismatchLasts(l.session.View.At) {
+	isPastGracePeriod := t.NoteMismatch(l.session.View.At)
+	if !isPastGracePeriod {
 		return
 	}
 	if isDisputed && !l.lag.isOverdue(t.MismatchSince) {
@@ -305,9 +318,14 @@ func (l *loop) awaitAgreement(t *step.Task, seen step.Observation) {
 // fail gives up on a task. The pending tasks with the same address fail as well, because the plan's
 // assumptions about that address no longer hold. If the topic was deleted, all of its tasks fail.
 func (l *loop) fail(t *step.Task, why string, remedies ...diag.Remedy) {
-	t.Fail(why)
+	l.failAs(t, step.Failed, why, remedies)
+}
+
+// failAs is like fail, with the status Failed or Outdated.
+func (l *loop) failAs(t *step.Task, status step.Status, why string, remedies []diag.Remedy) {
+	t.FailAs(status, why)
 	t.Remedies = remedies
-	if isOfEarlierRun := t.Step == nil; isOfEarlierRun {
+	if isOfEarlierRun(t) {
 		return
 	}
 	l.session.Emit(event.Event{
@@ -332,8 +350,7 @@ func (l *loop) fail(t *step.Task, why string, remedies ...diag.Remedy) {
 // failOutdated gives up on a task because the cluster is no longer as the plan assumes. Such a task needs
 // a new plan, since resuming would fail in the same way.
 func (l *loop) failOutdated(t *step.Task, why string, remedies ...diag.Remedy) {
-	t.FailAs(step.Outdated, why) // This comes first, because fail keeps the status of a finished task.
-	l.fail(t, why, remedies...)
+	l.failAs(t, step.Outdated, why, remedies)
 }
 
 // retry schedules a task's request again, with exponential backoff, after the last one had no effect. The
@@ -361,7 +378,7 @@ const maxViewAge = 2 * time.Second
 
 // start sends the requests of the tasks that are ready, pass their gates and fit the limits.
 func (l *loop) start() error {
-	checked := l.session.View
+	checkedView := l.session.View
 	for _, q := range l.queues {
 		if err := l.session.StopReason(); err != nil {
 			return err
@@ -377,8 +394,8 @@ func (l *loop) start() error {
 		if err := l.send(q.kind, tasks); err != nil {
 			return err
 		}
-		tookLong := len(tasks) > 0 && l.session.Clock.Now().Sub(checked.At) > maxViewAge
-		viewWasReplaced := l.session.View != checked
+		tookLong := len(tasks) > 0 && l.session.Clock.Now().Sub(checkedView.At) > maxViewAge
+		viewWasReplaced := l.session.View != checkedView
 		if tookLong || viewWasReplaced {
 			break // The remaining kinds start in the next round, with new metadata.
 		}
@@ -476,7 +493,7 @@ func (l *loop) send(kind step.Kind, tasks []*step.Task) error {
 		t.Reply = info.ReplyOf(err)
 		outcome := session.OutcomeOf(err)
 		switch {
-		case t.Reply != step.Unconfirmed: // Kafka has taken the request.
+		case wasAccepted(t): // step.Send has already marked the task as submitted.
 		case outcome == session.Unanswered: // It may have been carried out. If not, updateStatus retries it later.
 			transient = err
 		case errors.Is(err, kerr.ThrottlingQuotaExceeded):
@@ -555,7 +572,7 @@ func (l *loop) downBrokers(t *step.Task) []state.BrokerID {
 // postpone stops waiting for the tasks whose gate has been closed for gate_timeout, or is not expected to
 // open. A postponed task still starts if its gate opens before the run ends.
 func (l *loop) postpone() {
-	var postponed []*step.Task
+	var newlyPostponed []*step.Task
 	for _, t := range l.tasks {
 		if t.Blocker == nil {
 			continue
@@ -564,14 +581,15 @@ func (l *loop) postpone() {
 		stopsWaiting := t.Blocker.Lasting || (hasTimedOut && !t.Blocker.IsLag()) // Lag has its own timeout. See lag.go.
 		// A blocker counts as a change only the first time that it postpones a task. Otherwise a gate that
 		// keeps opening and closing would keep the run alive forever.
-		if stopsWaiting && !t.Postponed && !slices.Contains(t.PostponedBy, t.Blocker.Key()) {
+		startsPostponement := stopsWaiting && !t.Postponed
+		if startsPostponement && !slices.Contains(t.PostponedBy, t.Blocker.Key()) {
 			t.PostponedBy = append(t.PostponedBy, t.Blocker.Key())
-			postponed = append(postponed, t)
+			newlyPostponed = append(newlyPostponed, t)
 			l.lastChange = l.session.View.At
 		}
 		t.Postponed = stopsWaiting
 	}
-	reportPostponed(l.session, lists.Filter(postponed, func(t *step.Task) bool { return !t.Unrelated }))
+	reportPostponed(l.session, lists.Filter(newlyPostponed, func(t *step.Task) bool { return !t.Unrelated }))
 	l.dependencies.update()
 }
 
@@ -600,11 +618,10 @@ func (l *loop) outOfTime(next []*step.Task) error {
 // and closing.
 func (l *loop) checkDeadlines() error {
 	// A task is next if the run waits for it, and no other task must come first. It may already be in progress.
-	isNext := func(t *step.Task) bool { return t.Active() && !t.Blocked() }
+	next := lists.Filter(l.tasks, func(t *step.Task) bool { return t.Active() && !t.Blocked() })
 	lacksOnlyTime := func(t *step.Task) bool { return t.Turn == step.TooLong && t.Blocker == nil }
-	mayFinish := func(t *step.Task) bool { return isNext(t) && !lacksOnlyTime(t) }
-	if !slices.ContainsFunc(l.tasks, mayFinish) {
-		return l.outOfTime(lists.Filter(l.tasks, isNext))
+	if lists.All(next, lacksOnlyTime) {
+		return l.outOfTime(next)
 	}
 	if slices.ContainsFunc(l.tasks, func(t *step.Task) bool { return t.Status == step.Submitted && !t.Postponed }) {
 		l.lastInProgress = l.session.View.At
@@ -612,10 +629,11 @@ func (l *loop) checkDeadlines() error {
 	// The limit leaves room for the waits that are normal: at gates, and for the next leader changes.
 	limit := 2*l.job.Limits.GateTimeout.Duration() + l.job.Limits.Elections.Every.Duration() + time.Minute
 	if slices.ContainsFunc(l.tasks, func(t *step.Task) bool { return t.Blocker.IsLag() }) {
-		limit += 2 * state.LagTimeout // A task can wait for the end of an earlier move, and then for its throttle.
+		// A task can wait twice for brokers that are behind: to show the end of an earlier move, and to show its throttle.
+		limit += 2 * state.LagTimeout
 	}
 	if idle := l.session.View.At.Sub(session.Latest(l.lastInProgress, l.lastChange)); idle > limit {
-		return fmt.Errorf("the %s could not start for %s", describeTasks(lists.Filter(l.tasks, isNext)), phrase.Round(idle))
+		return fmt.Errorf("the %s could not start for %s", describeTasks(next), phrase.Round(idle))
 	}
 	return nil
 }

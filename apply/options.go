@@ -99,10 +99,11 @@ type Result struct {
 	// Cordoned lists the brokers whose cordon was set or removed.
 	Cordoned []state.BrokerID `json:"cordoned,omitempty"`
 
-	// Finished is true if all steps were carried out. Exit is then ExitDone, unless an entry of Remainder counts as a
-	// failure.
+	// Finished is true if all steps were carried out. Exit is then ExitDone, unless plans.Unmet.Fails is true for an
+	// entry of Remainder.
 	Finished bool `json:"finished"`
-	// Remainder lists the requested changes that the cluster still lacks. Unfinished steps are listed separately.
+	// Remainder lists the requested changes that the cluster still lacks. Unfinished steps are not listed here,
+	// but in Left, InFlight, LogDirMoves, Deferred and Failed.
 	Remainder []plans.Unmet `json:"remainder,omitempty"`
 	Verified  Verified      `json:"verified,omitzero"`
 	// Drained has a sentence about each broker that the plan has emptied.

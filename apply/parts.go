@@ -10,8 +10,8 @@ import (
 	"ballast/apply/internal/step"
 )
 
-// parts holds the objects that the loop and the kinds of step share during one run. It serves only to construct the
-// loop and the kinds, which each keep the objects that they need.
+// parts holds the objects that are shared during one run. It is only used to construct the run's loop and each
+// step.Kind.
 type parts struct {
 	session       *session.Session
 	job           *step.Job
@@ -21,7 +21,7 @@ type parts struct {
 	leaderChanges *step.LeaderBudget
 }
 
-// newParts builds the parts of a run from the session's current view of the cluster.
+// newParts builds the parts of a run from the session's current view of the cluster. It also sets s.Poll.
 func newParts(s *session.Session, o Options) parts {
 	job := step.NewJob(s, o.Plan, o.Throttle)
 	s.Poll = session.NewPoller(s.View, o.Plan, o.Foresee)

@@ -79,7 +79,7 @@ type UnpauseResult struct {
 	Next phrase.Command `json:"next,omitempty"`
 }
 
-// Unpause ends the pause. It writes nothing to the cluster, so slowed copies stay slow until the next run takes them
+// Unpause ends the pause. It writes only to the journal, so slowed copies stay slow until the next run takes them
 // over. It does not ask a run to stop, because a run during a pause can be an urgent repair. An error means that the
 // pause may still be in effect.
 func Unpause(ctx context.Context, e Env) (UnpauseResult, error) {
@@ -100,7 +100,7 @@ func Unpause(ctx context.Context, e Env) (UnpauseResult, error) {
 	if pause == nil {
 		return UnpauseResult{}, nil
 	}
-	noPause := &journal.Pause{}
+	noPause := &journal.Pause{} // An empty pause replaces the recorded one.
 	if err := s.Record(journal.Record{Kind: journal.KindPause, Pause: noPause}); err != nil {
 		return UnpauseResult{}, err
 	}

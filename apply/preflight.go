@@ -94,9 +94,9 @@ func (p preflight) knownKinds() error {
 		"unknown_step", "This version of ballast cannot apply all steps of this plan", "", session.PlanAgain)
 }
 
-// CheckPlan returns a *Refusal if a plan deletes records without consent, or if it has errors. Errors of
-// teams and topics that the plan leaves out do not count. These are the checks of Run's preflight that need no
-// cluster. Call CheckPlan before asking anybody to confirm a plan.
+// CheckPlan returns a *Refusal if a plan deletes records without consent, or if it has errors. If the plan
+// leaves out a team or a topic, the errors of that team or topic do not count. These are the checks of Run's
+// preflight that need no cluster. Call CheckPlan before asking anybody to confirm a plan.
 func CheckPlan(p *plans.Plan) error {
 	if !p.CanApply() {
 		next := "Correct the errors first."
@@ -147,18 +147,16 @@ func (p preflight) approved() error {
 
 // notStale refuses a plan if the cluster has changed in a way that matters to it.
 //
-// A hold is a min ISR that ballast has lowered temporarily. It does not count as a change, so the plan is compared
-// with the value from before the hold. The exception is a plan that itself assumes the lowered value.
+// A hold is a min ISR that ballast has lowered temporarily, for example from 3 to 2. A plan that assumes 3 is compared
+// with the value from before the hold. A plan that assumes 2 is compared with the live value.
 func (p preflight) notStale() error {
-	var toDisregard []temporary.Setting
-	for _, setting := range p.session.Recorded.SortedSettings() {
+	isUnknownToPlan := func(setting temporary.Setting) bool {
 		assumed := p.job.Plan.Assumptions.Overrides[setting.Of][setting.Name]
-		if assumesTemporaryValue := setting.IsOurs(&assumed); assumesTemporaryValue {
-			continue
-		}
-		toDisregard = append(toDisregard, setting)
+		planAssumesTemporaryValue := setting.IsOurs(&assumed)
+		return !planAssumesTemporaryValue
 	}
-	beforeHolds := temporary.WithoutHolds(p.session.View.Snapshot, toDisregard)
+	unknownToPlan := lists.Filter(p.session.Recorded.SortedSettings(), isUnknownToPlan)
+	beforeHolds := temporary.WithoutHolds(p.session.View.Snapshot, unknownToPlan)
 	items := plans.Stale(p.job.Plan, beforeHolds)
 	return session.RefuseIfStale(append(items, p.unplannedHolds()...))
 }
@@ -171,7 +169,8 @@ func (p preflight) unplannedHolds() (items []string) {
 			return h.Topic == topic && h.Value <= needed.Value
 		})
 		liveMinISR, _ := p.session.View.Topic(topic).MinISR()
-		if !planShowsHold && liveMinISR > needed.Value {
+		mustStillLower := liveMinISR > needed.Value // An earlier run may have lowered it from needed.Before already.
+		if !planShowsHold && mustStillLower {
 			item := fmt.Sprintf("topic %q: min.insync.replicas is %d, so it must be held at %d during the copies. "+
 				"The plan does not show that", topic, needed.Before, needed.Value)
 			items = append(items, item)
@@ -283,11 +282,11 @@ func (p preflight) authorized() error {
 // topics. A run whose journal was lost leaves such settings behind, and no later run removes them.
 func (p preflight) warnOfLeftovers() {
 	live := p.job.Initial.Snapshot
-	ofRefills := temporary.RefillThrottles(live)
+	refillThrottles := temporary.RefillThrottles(live) // A refilling broker still needs these throttles.
 	throttles := lists.Filter(temporary.Throttles(live), func(key temporary.Key) bool {
-		_, limitsRefill := ofRefills[key]
+		_, isForRefill := refillThrottles[key]
 		isInJournal := p.session.Recorded.Setting(key) != nil
-		return !limitsRefill && !isInJournal
+		return !isForRefill && !isInJournal
 	})
 	if len(throttles) == 0 || p.job.Plan.Hosted() { // A hosted cluster can set throttles for its own moves.
 		return

@@ -74,17 +74,20 @@ func reportDone(s *session.Session, steps int, info step.Info, ended []*step.Tas
 	ours := map[string][]*step.Task{}
 	already := map[string][]*step.Task{}
 	for _, t := range ended {
+		isInPlan := t.Step != nil
+		if t.Status != step.Succeeded || !isInPlan {
+			continue
+		}
 		verb := doneVerb(info, t)
 		switch {
-		case t.Status != step.Succeeded, t.Step == nil: // It has failed, or is not a part of this plan.
 		case t.Ours:
 			ours[verb] = append(ours[verb], t)
 		case len(t.Step.Needs) > 0:
 			// A step that needs another is often done as its side effect, like an election after a move. That is not
 			// worth an event.
 		case t.Move != nil && t.Blocked():
-			// The move was waiting for a demotion, which has already produced the planned replicas. That is not worth an
-			// event either.
+			// The partition got its planned replicas while the move waited for another task, such as a demotion.
+			// That is not worth an event either.
 		default:
 			already[verb] = append(already[verb], t)
 		}
@@ -158,18 +161,20 @@ type waitReporter struct {
 	reportedSince map[string]time.Time
 }
 
-// measureGates updates w.longest. It times each gate itself, because Blocker.Seconds includes waits at earlier gates.
-// For example, after 60s at one gate and 5s at the next, Blocker.Seconds is 65.
+// measureGates updates w.longest. The wait at a gate is the smaller of two times, because each can be too long:
+//   - The time that a task has waited includes its waits at earlier gates.
+//   - The time that the gate has been closed includes the waits of earlier tasks.
 func (w *waitReporter) measureGates(now time.Time, blockers []event.Blocker) {
 	reportedSince := map[string]time.Time{}
 	for _, b := range blockers {
 		reportedSince[b.Gate] = cmp.Or(w.reportedSince[b.Gate], now)
 		// A wait is first reported when it is already reportWaitsAfter old.
-		closedFor := reportWaitsAfter + now.Sub(reportedSince[b.Gate])
+		gateClosedFor := reportWaitsAfter + now.Sub(reportedSince[b.Gate])
+		waitAtGate := min(b.Seconds, gateClosedFor.Seconds())
 		if w.longest == nil {
 			w.longest = map[string]float64{}
 		}
-		w.longest[b.Gate] = max(w.longest[b.Gate], min(b.Seconds, closedFor.Seconds()))
+		w.longest[b.Gate] = max(w.longest[b.Gate], waitAtGate)
 	}
 	w.reportedSince = reportedSince
 }
@@ -190,7 +195,8 @@ func (w *waitReporter) report(s *session.Session, timeout config.Seconds, tasks 
 		waited := slices.Max(lists.Map(blockers, func(b event.Blocker) float64 { return b.Seconds }))
 		limit := float64(timeout)
 		if lists.All(blockers, func(b event.Blocker) bool { return b.IsLag() }) {
-			// The wait can exceed LagTimeout, because that timeout starts again whenever a broker catches up.
+			// Waits for lagging brokers have their own timeout. It restarts whenever a broker catches up, so the
+			// total wait can be longer.
 			limit = max(state.LagTimeout.Seconds(), waited)
 		}
 		s.Emit(event.Event{

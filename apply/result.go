@@ -25,8 +25,8 @@ import (
 // the journal how the run ended. The argument stop is the reason why the loop ended early, or nil.
 func finishRun(l *loop, o Options, stop error) Result {
 	l.session.Stopping = true
-	// With -ignore-pause, session.Pause is nil even during a pause. Take the pause from the journal now, because
-	// it must slow the copies that continue after the run.
+	// -ignore-pause lasts only as long as the run. Load the pause again, so that the cleanup below sets the
+	// pause's lower throttle for the copies that continue.
 	l.session.Pause = cmp.Or(l.session.Pause, l.session.Recorded.PauseAt(l.session.Clock.Now()))
 	writable := !l.session.JournalLost && l.session.Ctx.Err() == nil
 	if writable {
@@ -41,7 +41,8 @@ func finishRun(l *loop, o Options, stop error) Result {
 
 	stoppedEarly := stop != nil
 	res := collectResult(l, stoppedEarly)
-	if allStepsDone := res.reason(stop) == ""; allStepsDone {
+	allStepsDone := res.reason(stop) == ""
+	if allStepsDone {
 		stop = res.endPlan(l, o)
 		res.FullDisks = fullDisks(l)
 	}
@@ -108,7 +109,7 @@ func (l *loop) checkOnceMore() {
 	}
 }
 
-// cleanUp lets the kinds undo their temporary changes. It adds their errors to the reason for stopping.
+// cleanUp lets each kind of step undo its temporary changes. It adds their errors to the reason for stopping.
 func (l *loop) cleanUp(stop error) error {
 	for _, q := range l.queues {
 		kind, cleans := q.kind.(step.Cleaner)
@@ -198,13 +199,13 @@ func (res *Result) listUnfinished(l *loop, stoppedEarly bool) {
 		return l.session.View.Alive[m.Broker]
 	})
 	for _, t := range l.tasks {
-		needsTaskOfSamePartition := t.Move != nil && t.UnmetNeed != nil && t.UnmetNeed.Move != nil
+		needsUnfinishedMove := t.Move != nil && t.UnmetNeed != nil && t.UnmetNeed.Move != nil
 		switch {
 		case t.Step == nil, t.Status == step.Succeeded: // It is not a part of this plan, or is done.
 		case t.Failure != "":
 			res.Failed = append(res.Failed, t.Left())
 			res.Outdated = res.Outdated || t.Status == step.Outdated
-		case needsTaskOfSamePartition: // The partition is already listed for t.UnmetNeed.
+		case needsUnfinishedMove: // That move is of the same partition, so the partition is already listed.
 		case t.Postponed, t.UnmetNeed != nil:
 			res.Deferred = appendLeft(res.Deferred, t.Left())
 		case t.Status != step.Submitted: // A submitted task is in progress, so it does not count as left.
@@ -216,17 +217,17 @@ func (res *Result) listUnfinished(l *loop, stoppedEarly bool) {
 	}))
 }
 
-// appendLeft appends l to a list. If l differs from the last entry only in its partitions, it extends that
-// entry instead.
-func appendLeft(list []Left, l Left) []Left {
+// appendLeft appends a part of the plan to a list. If the part differs from the last entry only in its partitions,
+// appendLeft extends that entry instead.
+func appendLeft(list []Left, part Left) []Left {
 	if len(list) > 0 {
 		last := &list[len(list)-1]
-		if last.Step == l.Step && last.Topic == l.Topic && last.Why == l.Why {
-			last.Partitions = append(last.Partitions, l.Partitions...)
+		if last.Step == part.Step && last.Topic == part.Topic && last.Why == part.Why {
+			last.Partitions = append(last.Partitions, part.Partitions...)
 			return list
 		}
 	}
-	return append(list, l)
+	return append(list, part)
 }
 
 // movesInProgress returns how many of ballast's moves continue after the run.
@@ -235,8 +236,8 @@ func (res *Result) movesInProgress() int { return len(res.InFlight) + len(res.Lo
 // reason returns one line that says why the plan is not done, or "" if it is done.
 func (res *Result) reason(stop error) string {
 	parts := 0
-	for _, l := range slices.Concat(res.Failed, res.Deferred, res.Left) {
-		parts += max(len(l.Partitions), 1) // A step without partitions is one part.
+	for _, left := range slices.Concat(res.Failed, res.Deferred, res.Left) {
+		parts += max(len(left.Partitions), 1) // A step without partitions is one part.
 	}
 	switch {
 	case stop != nil:
@@ -292,21 +293,21 @@ func (res *Result) countChange(v *session.View, c plans.Change, topic topicOutco
 	if topic.ours {
 		sum = &res.Counts
 	}
-	switch {
-	case !topic.unfinished:
-		done := completedPart(v, c, topic)
-		sum.Add(done.Edits())
-	case c.Action == plans.Update: // Only an update can count in part.
-		done := completedPart(v, c, topic)
-		fullyUpdated := sum.TopicsUpdate
-		sum.Add(done.Edits())
-		sum.TopicsUpdate = fullyUpdated // Add also counts the topic as updated, which it is not yet.
+	if topic.unfinished && c.Action != plans.Update {
+		return // Only an update can count in part.
+	}
+	done := completedPart(v, c, topic)
+	updatedTopics := sum.TopicsUpdate
+	sum.Add(done.Edits())
+	if topic.unfinished {
+		sum.TopicsUpdate = updatedTopics // The edits count, but the topic does not count as updated yet.
 	}
 }
 
 // completedPart returns a copy of a change that has only the edits that are done. Use it only for counting.
 func completedPart(v *session.View, c plans.Change, topic topicOutcome) plans.Change {
-	c.Config = make([]plans.ConfigChange, topic.configs) // The summary uses only the number of configs.
+	// Summary.Add only counts the config changes, so one empty entry stands for each that is done.
+	c.Config = make([]plans.ConfigChange, topic.configs)
 	c.Assignments = completedAssignments(v, &c)
 	if topic.unfinished && !topic.partitionsAdded {
 		c.Partitions = nil
@@ -325,17 +326,17 @@ func writeDelayOf(queues []*queue) *throttle.Report {
 }
 
 // countMoves counts the tasks that copy data, as the progress events do.
-func countMoves(tasks []*step.Task) (moves MoveCounts) {
+func countMoves(tasks []*step.Task) (counts MoveCounts) {
 	for _, t := range tasks {
 		if _, copies := t.Kind.(step.Copier); !copies || t.IsAbandoned() {
 			continue
 		}
-		moves.All++
+		counts.All++
 		if t.Status == step.Succeeded {
-			moves.Done++
+			counts.Done++
 		}
 	}
-	return moves
+	return counts
 }
 
 func (res *Result) countTask(t *step.Task) {

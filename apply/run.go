@@ -40,11 +40,12 @@ func Run(ctx context.Context, o Options) (Result, error) {
 		return Result{Exit: ExitRefused, Elapsed: s.Elapsed().Seconds()}, err
 	}
 	hasLeftovers := s.Recorded.Outstanding() // An earlier run may have left moves or temporary settings.
-	hasWork := o.Resume || !l.job.Plan.Empty() || hasLeftovers
-	if hasWork {
+	announcesStart := o.Resume || !l.job.Plan.Empty() || hasLeftovers
+	if announcesStart {
 		s.Emit(event.Event{Kind: event.Started, Steps: len(l.job.Plan.Steps), Message: startMessage(l.job.Plan, l.health)})
 	}
-	if len(l.tasks) == 0 && !hasLeftovers {
+	needsLoop := len(l.tasks) > 0 || hasLeftovers
+	if !needsLoop {
 		return finishRun(l, o, nil), nil
 	}
 	stopReason := s.LimitTo(o.MaxDuration, l.runRounds)
@@ -68,19 +69,20 @@ func prepare(s *session.Session, o Options) (*loop, error) {
 	}
 	s.SetView(snap)
 	obeyPause(s, o.IgnorePause)
-	r := newParts(s, o)
-	kinds := newKinds(r, o.Rate)
-	checks := preflight{session: s, job: r.job, options: o, kinds: kinds}
+	runParts := newParts(s, o)
+	kinds := newKinds(runParts, o.Rate)
+	checks := preflight{session: s, job: runParts.job, options: o, kinds: kinds}
 	if err := checks.check(); err != nil {
 		return nil, err
 	}
-	if err := recordStart(s, r.job, o); err != nil {
+	if err := recordStart(s, runParts.job, o); err != nil {
 		return nil, err
 	}
-	return newLoop(r, kinds, s.Recorded.Outcomes), nil
+	return newLoop(runParts, kinds, s.Recorded.Outcomes), nil
 }
 
-// maxLiveAge is the age up to which Options.Live is used. Reading a large cluster takes about as long.
+// maxLiveAge is the age up to which Options.Live is used. A new snapshot of a large cluster would be no
+// fresher, because reading it takes about this long.
 const maxLiveAge = 10 * time.Second
 
 // initialSnapshot returns the cluster that the preflight checks.
@@ -130,9 +132,8 @@ func resume(s *session.Session, o *Options) (err error) {
 	if o.Throttle != nil || begin.Throttle == nil {
 		return nil
 	}
-	// A higher throttle is not reused, because anybody who can write to the journal could then remove the
-	// limit.
 	earlier, configured := *begin.Throttle, o.Plan.Apply.BytesPerSecond // 0 means no limit.
+	// Reuse the earlier throttle only if it was slower. Otherwise a forged journal record could lift the limit.
 	wasSlower := earlier > 0 && (configured == 0 || earlier < configured)
 	switch {
 	case wasSlower:

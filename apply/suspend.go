@@ -37,8 +37,8 @@ func suspendedPlans(s *session.Session, plan *plans.Plan) []journal.Suspended {
 		}
 		for _, c := range earlierPlan.Changes {
 			if len(c.Config) == 0 && changedTopics[c.Topic] {
-				// A plan becomes stale if a topic's overrides differ from its assumptions, and the new plan may
-				// change them. The earlier plan changes no config of this topic, so it can drop the assumption.
+				// The new plan may change this topic's configs, which would make the earlier plan stale.
+				// The earlier plan changes none of these configs, so stop comparing them.
 				delete(earlierPlan.Assumptions.Overrides, c.Topic)
 			}
 		}
@@ -52,8 +52,9 @@ func suspendedPlans(s *session.Session, plan *plans.Plan) []journal.Suspended {
 
 // replaces reports whether the new plan makes an earlier plan unnecessary, because it covers all of that plan's work.
 //
-// The plan of a Git merge applies only the values that the merged commits changed. It replaces the plan of any earlier
-// merge, and no other plan. The earlier merge's unfinished work stays in the journal as pending changes.
+// The plan of a Git merge has Scope.ByKeys set: it applies only the values that the merged commits changed.
+// Such a plan replaces the plan of any earlier merge, and no other plan. The earlier merge's unfinished work stays in
+// the journal as pending changes.
 func replaces(plan, earlier *plans.Plan) bool {
 	isMerge, isEarlierMerge := plan.Scope.ByKeys, earlier.Scope.ByKeys
 	if isMerge {

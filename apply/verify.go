@@ -54,7 +54,7 @@ func (res *Result) compareUntilSettled(s *session.Session) *state.Snapshot {
 	const longestWait = 2 * time.Second
 	expected := lists.Set(lists.Map(res.Plan.Unmet, plans.Unmet.String))
 	isSurprise := func(u plans.Unmet) bool { return u.State != plans.Temporary && !expected[u.String()] }
-	brokers := settling{began: s.Clock.Now()}
+	progress := settling{began: s.Clock.Now()}
 	wait := session.ShortestWait
 	for try := 1; ; try++ {
 		isRetry := try > 1
@@ -62,7 +62,7 @@ func (res *Result) compareUntilSettled(s *session.Session) *state.Snapshot {
 		if !slices.ContainsFunc(res.Remainder, isSurprise) {
 			return live
 		}
-		isFinal := brokers.ask(s, res, isSurprise)
+		isFinal := progress.askBrokersAndMark(s, res, isSurprise)
 		if isFinal || s.Sleep(wait) != nil {
 			return live
 		}
@@ -97,19 +97,22 @@ type settling struct {
 	lag        session.LagReporter
 }
 
-// ask asks all live brokers about the surprises in res. If the brokers disagree, it calls markUnverified. It reports
-// whether res is final, because the brokers have kept agreeing or because the time is up.
-func (st *settling) ask(s *session.Session, res *Result, isSurprise func(plans.Unmet) bool) (isFinal bool) {
+// askBrokersAndMark asks all live brokers about the surprises in res. If the brokers disagree, it calls markUnverified.
+// It reports whether res is final, because the brokers have kept agreeing or because the time is up.
+func (st *settling) askBrokersAndMark(
+	s *session.Session, res *Result, isSurprise func(plans.Unmet) bool,
+) (isFinal bool) {
 	waited := s.Clock.Now().Sub(st.began)
 	if brokersDisagree(s, res.Plan, lists.Filter(res.Remainder, isSurprise)) {
 		st.agreements = 0
-		st.lag.Report(s, "the same result of the plan")
+		const notYetShown = "the same result of the plan"
+		st.lag.Report(s, notYetShown)
 		markUnverified(res.Remainder, isSurprise)
 	} else {
 		st.agreements++
 	}
-	// One agreement is not enough: a broker may have caught up between compare and this check. The result would then
-	// still be from its old metadata.
+	// One agreement is not enough. A broker can give old metadata to compare, and catch up just before this check.
+	// The brokers then agree, but res is outdated.
 	isSettled := st.agreements >= 2 && waited >= session.MetadataGracePeriod
 	return isSettled || waited >= state.LagTimeout
 }
@@ -138,8 +141,8 @@ func finalMetadata(s *session.Session, plan *plans.Plan, isRetry bool) (*state.S
 	return &live, nil
 }
 
-// withResults returns live with the parts of the plan that metadata lacks: configs, log dirs, ACLs and values such as
-// quotas. It reads them from the cluster. Unreadable parts stay unknown.
+// withResults reads the results of a plan that metadata does not show: configs, log dirs, ACLs and values such as
+// quotas. It stores them in live, and returns the snapshot to compare with the plan. Unreadable parts stay unknown.
 func withResults(s *session.Session, plan *plans.Plan, live *state.Snapshot) *state.Snapshot {
 	addConfigs(s, plan, live)
 	addLogDirs(s, plan, live)
@@ -242,7 +245,7 @@ func countVerified(plan *plans.Plan, remainder []plans.Unmet) (v Verified) {
 		case e.Config != nil, e.Broker != nil, e.Value != nil:
 			v.Settings++
 		case e.Field == plans.FieldPartitions && e.Change.Hosted:
-			// New partitions usually count by their assignments, but the change of a hosted topic has none.
+			// The new partitions of a hosted topic have no assignments to count. So the edit counts as one setting.
 			v.Settings++
 		}
 	}

@@ -11,7 +11,8 @@ import (
 	"ballast/state"
 )
 
-// At the end of a run, the result of a successful step can be missing. This file asks all brokers to find out why.
+// At the end of a run, the cluster may not show the result of a successful step. This file asks all brokers to find
+// out why.
 //
 // A step succeeds only after a broker has shown its result. So if no broker shows the result now, somebody has undone
 // the step. But if the brokers disagree, some of them may only be behind.
@@ -33,17 +34,18 @@ func brokersDisagree(s *session.Session, plan *plans.Plan, missing []plans.Unmet
 		case e.Change != nil: // This is any other edit of a topic.
 			topics = append(topics, e.Topic())
 		case e.Value != nil:
-			values = append(values, e.Values) // e.Values is the whole change that e.Value is part of.
+			wholeChange := e.Values
+			values = append(values, wholeChange)
 		case e.ACL != nil:
 			acls = append(acls, *e.ACL)
 		}
 	}
 	hasDrain := slices.ContainsFunc(missing, func(u plans.Unmet) bool { return u.Field == plans.FieldDrain })
-	concernsReplicas := hasDrain || len(topics) > 0
 	if hasDrain {
-		topics = nil // A drain concerns all topics, and nil stands for all.
-	}
-	if concernsReplicas && disagreeOnReplicas(s, topics) {
+		if disagreeOnReplicas(s, nil) { // A drain concerns all topics.
+			return true
+		}
+	} else if len(topics) > 0 && disagreeOnReplicas(s, topics) {
 		return true
 	}
 	values = slices.Compact(values) // A change with several edits was appended once for each of them.

@@ -42,7 +42,7 @@ func (l *loader) readAbsentPrincipals() (absent []AbsentPrincipal) {
 		read(b, "allow_cluster_lockout", &p.AllowClusterLockout, asBool)
 		earlier, isRepeated := first[in.name]
 		switch {
-		case in.nameUnknown: // The error is already reported, and b has failed.
+		case in.nameUnknown: // There is no name to check. The block has already failed with an error about that.
 		case !isName(in.name, principalName) || strings.HasSuffix(in.name, ":*"):
 			b.fail("invalid_name", "Invalid name for absent_principal "+phrase.Quote(in.name),
 				`Name one principal, such as "User:app". `+
@@ -83,8 +83,7 @@ func (l *loader) ignoreAbsentPrincipals(d *Desired) {
 				warn(absent, "access", p.Source)
 			}
 			p.ACLs = denials
-			// InRules counts the ACLs from allow and deny blocks. All ACLs that are left come from deny blocks.
-			p.InRules = len(denials)
+			p.RuleACLCount = len(denials) // Every denial comes from a rule (a deny block), and none from an attribute.
 		}
 	}
 	for _, b := range d.Values {

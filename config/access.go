@@ -58,8 +58,8 @@ type Access struct {
 	Block *Principal
 	// Broken means that one of the grantee's blocks has errors, or that its team is Broken.
 	Broken bool
-	// IsAbsent means that the principal has an absent_principal block. Block then has only that block's name
-	// and source, and Live leaves out the DENY rules that are not declared.
+	// IsAbsent means that the principal has an absent_principal block. Block is then a placeholder with only
+	// Name and Source set. Live then leaves out the DENY rules that are not declared.
 	IsAbsent bool
 }
 
@@ -105,6 +105,7 @@ func (d *Desired) Access(live []state.ACL) []*Access {
 			a.Live = append(a.Live, acl)
 		}
 	}
+	// Now that every Access exists, decide which ones are Broken, and sort their ACLs.
 	for g, a := range all {
 		if a.IsAbsent {
 			a.Broken = false // Errors in other blocks must not keep the principal's access alive.
@@ -121,9 +122,8 @@ func (d *Desired) Access(live []state.ACL) []*Access {
 	return slices.SortedFunc(maps.Values(all), func(a, b *Access) int { return a.Compare(b.Grantee) })
 }
 
-// Implies reports whether the first rule is an ALLOW rule that makes the second one unnecessary.
-// For example, Read implies Describe. Both rules must have the same principal, resource and host. A
-// rule does not imply itself.
+// Implies reports whether rule a makes rule b unnecessary. For example, Read implies Describe. Both must be ALLOW rules
+// with the same principal, resource and host. A rule does not imply itself.
 func Implies(a, b state.ACL) bool {
 	sameTarget := a.Principal == b.Principal && a.Resource == b.Resource && a.Host == b.Host
 	return sameTarget && a != b && !b.Deny && a.Allows(b.Operation, b.Resource)

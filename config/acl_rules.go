@@ -29,7 +29,8 @@ const (
 )
 
 // CanDeclare reports whether a principal block can express an ACL. It cannot if ballast does not know the
-// operation or the kind of resource, or if HCL would change one of the names. Plans leave such ACLs alone.
+// operation or the kind of resource, or if a name cannot be written in HCL (see isRepresentable).
+// Plans leave such ACLs alone.
 func CanDeclare(acl state.ACL) bool {
 	isKnown := slices.Contains(state.Operations, acl.Operation) && slices.Contains(state.ResourceKinds, acl.Kind)
 	hasNames := acl.Name != "" && strings.Contains(acl.Principal, ":")
@@ -127,6 +128,7 @@ func readRule(b *block, principal string, team *Team) (acls []state.ACL) {
 }
 
 // costOf returns how much of the evaluation budget an ACL uses. team is nil in the top folder.
+// budget.TeamACLCost explains why a team's ACL costs more.
 func costOf(acl state.ACL, team *Team) int {
 	if team == nil {
 		return budget.ACLCost
@@ -158,8 +160,8 @@ func checkUnusualNames(b *block, team *Team, principal string, hosts []string) {
 func isTooLong(text string) bool { return len(text) > math.MaxInt16 }
 
 func readRuleAttributes(b *block) aclRule {
-	// The allow and deny blocks of a principal share b.lines. Start a new map, so that isSet does not see
-	// the attributes of an earlier block.
+	// b.lines still has the attributes of the principal's earlier blocks. Start a new map, so that isSet sees only the
+	// attributes of this block.
 	b.lines = map[string]diag.Source{}
 	r := aclRule{hosts: []string{state.Wildcard}}
 	var pattern PatternType

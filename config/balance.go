@@ -47,7 +47,7 @@ func (b *ClusterBalance) Uses(m Measure) bool {
 
 // readBalance reads the balance block. It returns nil if there is none, or if it has errors.
 func (l *loader) readBalance() *ClusterBalance {
-	b := l.openSingle("balance")
+	b := l.openSingle("balance") // b is an empty block if none is declared.
 	out := &ClusterBalance{Tolerance: DefaultTolerance, Source: sourceOf(b.at)}
 	read(b, "by", &out.By, asMeasures)
 	read(b, "tolerance", &out.Tolerance, asTolerance)

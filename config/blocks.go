@@ -68,14 +68,15 @@ func (l *loader) readBrokers() []Broker {
 		}
 		first[in.name] = in
 		broker := Broker{ID: state.BrokerID(id), Weight: 1, Source: sourceOf(b.at)}
-		read(b, "drain", &broker.Drain, asBool)
 		leaders := true
+		read(b, "drain", &broker.Drain, asBool)
 		read(b, "leaders", &leaders, asBool)
-		broker.NoLeaders = !leaders
-		// Unlike a missing attribute, an explicit leaders = true gives the broker its share of leaders back.
-		broker.Leads = b.isSet("leaders") && leaders
 		read(b, "dead", &broker.Dead, asBool)
-		// Likewise, an explicit drain = false removes the broker's cordon. A dead broker must be emptied anyway.
+		broker.NoLeaders = !leaders
+		// Writing out a default value has an effect that a missing attribute does not have:
+		//   - leaders = true gives the broker its share of leaders back.
+		//   - drain = false removes the broker's cordon, unless the broker is dead.
+		broker.Leads = b.isSet("leaders") && leaders
 		broker.Undrain = b.isSet("drain") && !broker.Drain && !broker.Dead
 		read(b, "rack", &broker.Rack, asText)
 		read(b, "weight", &broker.Weight, asInteger(1, 10_000))

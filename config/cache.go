@@ -18,8 +18,8 @@ type Cache struct {
 	work int64
 }
 
-// Work returns how much parsing and evaluating all loads with this cache have done. A result of 1 equals the whole
-// budget of a top folder, or a few seconds. Unlike elapsed time, the result is the same on every machine.
+// Work returns how much parsing and evaluating all loads with this cache have done. The unit is the whole budget
+// of a top folder, which takes a few seconds to spend. Unlike elapsed time, the result is the same on every machine.
 func (c *Cache) Work() float64 { return float64(c.work) / budget.Total }
 
 // teamFolder is the result of evaluating a team's folder. Loads share it, so they must not change it.
@@ -42,8 +42,7 @@ func (l *loader) cachedFolder(d *Desired, team *Team, hidden map[string]bool) *t
 		return l.evaluateFolder(d, team, hidden)
 	}
 	topFolderHash := l.inputHash.Sum(nil)
-	// HasGeneralError is an input because it changes the team's diagnostics. If it is set, evaluate leaves out the
-	// error "The expression has no value".
+	// HasGeneralError is an input, because an earlier error suppresses follow-up errors in the team's folder.
 	inputs := fmt.Sprintf("%s %x %q %q %t", treeID, topFolderHash, l.clusterName(), l.ownPrincipal, l.HasGeneralError)
 	if cache.folders == nil {
 		cache.folders = map[string]*teamFolder{}

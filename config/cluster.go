@@ -25,8 +25,8 @@ import (
 // readCluster reads the block of the chosen cluster. With Options.Offline, values that come from secrets stay
 // unknown. That is not an error, because ballast does not connect then.
 func (l *loader) readCluster() Cluster {
-	// The block has a separate budget, so that the length of a password cannot decide whether other blocks
-	// exceed their budget.
+	// The budget limits the cost of evaluating expressions. This block gets its own budget, so that the length
+	// of a password cannot make other blocks fail.
 	restoreBudget := l.budget.SetAside()
 	defer restoreBudget()
 	l.readSensitiveVariables()
@@ -63,7 +63,8 @@ func (l *loader) readCluster() Cluster {
 		l.add(diag.WarningAt("secret_in_clear", "Credentials are sent without encryption",
 			fmt.Sprintf("SASL mechanism %s sends them in plain text. Add a tls block.", c.SASL.Mechanism), sasl.at))
 	}
-	hasDuplicateLabel := len(l.blocks["cluster"]) > len(l.clusters) // l.clusters has each label only once.
+	clusterBlocks, distinctLabels := len(l.blocks["cluster"]), len(l.clusters)
+	hasDuplicateLabel := clusterBlocks > distinctLabels
 	c.Broken = *b.failed || hasDuplicateLabel
 	return c
 }

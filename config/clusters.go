@@ -40,19 +40,19 @@ func (l *loader) chooseCluster() bool {
 	l.clusters = lists.Map(blocks, func(b *hcl.Block) string { return b.Labels[0] })
 	l.identities = l.readIdentities(blocks)
 	name := l.options.Cluster
-	if later := l.options.EarlierThan; later != nil {
+	if current := l.options.EarlierThan; current != nil {
 		// These files are an earlier version of the configuration, in which the cluster can have another label.
-		earlier, exists := later.Identities.Match(later.Identity(), l.identities)
+		earlier, exists := current.Identities.Match(current.Identity(), l.identities)
 		if !exists {
 			return false
 		}
 		name = earlier.Label
 	}
-	needsNoName := len(blocks) <= 1 && name == ""
+	if name == "" && len(blocks) == 0 {
+		return true // There is no cluster to choose.
+	}
 	switch {
-	case needsNoName && len(blocks) == 0:
-		return true
-	case needsNoName:
+	case name == "" && len(blocks) == 1:
 		l.cluster = blocks[0]
 	case slices.Contains(l.clusters, ""):
 		unnamed := blocks[slices.Index(l.clusters, "")]
@@ -105,8 +105,8 @@ func (l *loader) dropOtherClusters() {
 	for _, kind := range slices.Sorted(maps.Keys(l.blocks)) {
 		var kept []*hcl.Block
 		for _, syntax := range l.blocks[kind] {
-			isInAllClusters := !schema.HasName(syntax.Type, "clusters")
-			if isInAllClusters || hasClustersPerElement(syntax) || l.existsInCluster(syntax, l.ctx) {
+			canHaveClusters := schema.HasName(syntax.Type, "clusters")
+			if !canHaveClusters || hasClustersPerElement(syntax) || l.existsInCluster(syntax, l.ctx) {
 				kept = append(kept, syntax)
 			}
 		}
@@ -124,8 +124,8 @@ func hasClustersPerElement(syntax *hcl.Block) bool {
 
 // existsInCluster reports whether the clusters attribute of a block includes the chosen cluster.
 //
-// If the attribute has an error, nobody can know what the folder declares. So the error is not limited to one topic
-// or principal. In the top folder it stops all plans, and in a team's folder it stops the plans of that team.
+// It also adds the attribute's errors and warnings to the loader. The errors name no topic or principal, so they stop
+// all changes of the folder; see diag.IsGeneralError.
 func (l *loader) existsInCluster(syntax *hcl.Block, ctx *hcl.EvalContext) bool {
 	b := l.openUnchecked(syntax, ctx)
 	var names []string

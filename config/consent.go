@@ -1,7 +1,6 @@
 package config
 
 import (
-	"cmp"
 	"encoding/json"
 	"fmt"
 	"maps"
@@ -95,9 +94,10 @@ func topicConfigName(name string) string {
 // asConsent returns a converter for allow_data_loss. The function nameOf returns the name that a topic config
 // has in the block, or "" if the block cannot set it.
 func asConsent(nameOf func(state.TopicConfig) string) func(cty.Value) (Consent, error) {
-	names := lists.Filter(lists.Map(state.TopicConfigs, nameOf), func(name string) bool { return name != "" })
-	retention, _ := topicconfig.KnownKey(state.RetentionMs)
-	validForms := fmt.Sprintf(`a map of the new values such as { %q = "3d" }, or true`, nameOf(retention))
+	names := lists.Map(state.TopicConfigs, nameOf)
+	names = lists.Filter(names, func(name string) bool { return name != "" })
+	example, _ := topicconfig.KnownKey(state.RetentionMs)
+	validForms := fmt.Sprintf(`a map of the new values such as { %q = "3d" }, or true`, nameOf(example))
 	return func(v cty.Value) (c Consent, err error) {
 		if !v.Type().IsObjectType() && !v.Type().IsMapType() {
 			c.Any, err = convertValue[bool](v, cty.Bool, validForms)
@@ -133,5 +133,8 @@ func asAllowedValue(key string, given cty.Value) (*string, error) {
 	if err == nil {
 		text, err = topicconfig.InKafkaUnits(key, text)
 	}
-	return &text, cmp.Or(err, topicconfig.CheckValue(key, text))
+	if err == nil {
+		err = topicconfig.CheckValue(key, text)
+	}
+	return &text, err
 }

@@ -109,6 +109,9 @@ func asBytes(v cty.Value) (int64, error) {
 func asList[T comparable](t cty.Type, use string) func(cty.Value) ([]T, error) {
 	return func(v cty.Value) ([]T, error) {
 		list, err := convertValue[[]T](v, cty.List(t), use)
+		if err != nil {
+			return nil, err
+		}
 		seen := map[T]bool{}
 		for _, item := range list {
 			if seen[item] {
@@ -116,7 +119,7 @@ func asList[T comparable](t cty.Type, use string) func(cty.Value) ([]T, error) {
 			}
 			seen[item] = true
 		}
-		return list, err
+		return list, nil
 	}
 }
 
@@ -200,8 +203,11 @@ func asFields(v cty.Value, names ...string) (map[string]string, error) {
 func asEach[T any](parse func(string) (T, error)) func(cty.Value) ([]T, error) {
 	return func(v cty.Value) (out []T, err error) {
 		texts, err := asStrings(v)
-		if err == nil && len(texts) == 0 {
-			err = errors.New("the list is empty, so the block has no effect. Remove the block")
+		if err != nil {
+			return nil, err
+		}
+		if len(texts) == 0 {
+			return nil, errors.New("the list is empty, so the block has no effect. Remove the block")
 		}
 		for _, text := range texts {
 			item, parseErr := parse(text)
@@ -210,6 +216,6 @@ func asEach[T any](parse func(string) (T, error)) func(cty.Value) ([]T, error) {
 			}
 			out = append(out, item)
 		}
-		return out, err
+		return out, nil
 	}
 }

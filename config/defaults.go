@@ -63,7 +63,8 @@ func (l *loader) readPattern(syntax *hcl.Block) Pattern {
 	if p.Topics == nil {
 		p.Topics = []string{"*"} // The block has an error, and could be meant for any topic.
 	}
-	clear(b.lines) // Forget topics and undeclared, or readLayers would count them as settings that topics inherit.
+	// Topics inherit the source lines in b.lines. Drop the lines of the two attributes that were read above.
+	clear(b.lines)
 	p.layer = *readLayers(b)
 	statedPaths := slices.Collect(maps.Keys(p.stated))
 	if p.Undeclared && !slices.ContainsFunc(statedPaths, appliesToUndeclared) {
@@ -231,9 +232,11 @@ func (d *Desired) UndeclaredRules(topic string) (*Topic, []diag.Diagnostic) {
 // journalMinISR is the min.insync.replicas of a new journal.
 const journalMinISR = 2
 
-// adaptToJournal changes the rules for undeclared topics before they apply to the journal. It drops their min ISR, so
-// that min_insync_replicas = 1 cannot weaken the journal. If the rules have a replication factor, it sets the min ISR
-// to journalMinISR instead. A missing replication factor is filled in from per_rack: { r1 = 2, r2 = 1 } gives 3.
+// adaptToJournal changes the rules for undeclared topics before they apply to the journal:
+//
+//   - A missing replication factor is filled in from per_rack. For example, { r1 = 2, r2 = 1 } gives 3.
+//   - The rules' own min ISR is dropped, so that min_insync_replicas = 1 cannot weaken the journal.
+//   - If the rules now have a replication factor, the min ISR becomes journalMinISR.
 func adaptToJournal(rules *Topic) {
 	if rules.ReplicationFactor == 0 {
 		for _, n := range rules.Replicas.PerRack {
@@ -262,8 +265,8 @@ func (d *Desired) hasEnoughReplicasForJournal(rules *Topic) bool {
 	if allowsAllBrokers {
 		return true
 	}
-	// The rules name racks or a class. Estimate how many replicas they are meant for: one in each listed rack, or
-	// the default replication factor if that is higher.
-	intendedReplicas := max(len(r.Racks), d.Defaults.ReplicationFactor)
-	return intendedReplicas > journalMinISR
+	// The rules name racks or a class, and the configuration does not say how many brokers those have. Assume room
+	// for one replica in each listed rack, and for a topic with the default replication factor.
+	assumedBrokers := max(len(r.Racks), d.Defaults.ReplicationFactor)
+	return assumedBrokers > journalMinISR
 }

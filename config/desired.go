@@ -208,7 +208,7 @@ type Broker struct {
 	// Drain asks to move all replicas away from the broker.
 	Drain bool
 	// Undrain means that the block explicitly has drain = false, which also removes the broker's cordon.
-	// It is false for a dead broker, which must be emptied anyway.
+	// Without the attribute, Drain and Undrain are both false. Undrain is always false if Dead is true.
 	Undrain bool
 	// NoLeaders means leaders = false: the broker keeps its replicas, but should lead no partition.
 	NoLeaders bool
@@ -269,7 +269,8 @@ type Topic struct {
 	// Partitions and ReplicationFactor are 0 if they are not declared. The live values then stay.
 	Partitions        int
 	ReplicationFactor int
-	// Keyed means that all records of the topic have keys. It is also false if not declared: see IsKeyless.
+	// Keyed is true for keyed = true: all records of the topic have keys. It is false both for keyed = false and
+	// without the attribute. IsKeyless tells these two cases apart.
 	Keyed bool
 	// AllowDataLoss permits changes that delete records, such as a shorter retention.
 	AllowDataLoss Consent
@@ -391,8 +392,8 @@ type Unmanaged struct {
 // Keeps reports whether all undeclared topics stay on a draining broker. Topics that match Exclude stay either way.
 func (u Unmanaged) Keeps() bool { return u.Replicas == "" || u.Replicas == UnmanagedKeep }
 
-// UnmanagedReplicas says what happens to the replicas of topics that nobody declared. The zero value acts like
-// UnmanagedKeep, but the default in files is UnmanagedDrain.
+// UnmanagedReplicas says what happens to the replicas of topics that nobody declared. A loaded configuration
+// defaults to UnmanagedDrain. The value "" acts like UnmanagedKeep.
 type UnmanagedReplicas string
 
 // These are the values of the attribute unmanaged.replicas.
@@ -439,7 +440,8 @@ type Apply struct {
 	MaxMovesPerBroker int `json:"max_moves_per_broker"`
 	// MaxBatchPartitions limits the partitions that move at a time.
 	MaxBatchPartitions int `json:"max_batch_partitions"`
-	// MaxBatchBytes is like MaxMovesPerBroker, but limits the total size of the replicas instead of their number.
+	// MaxBatchBytes is a limit per broker. It limits the total size of the replicas that are copied to one broker
+	// at a time, and also of those that are copied from one broker.
 	MaxBatchBytes int64 `json:"max_batch_bytes"`
 	// DiskHeadroom is the free space that a disk needs, as a multiple of the bytes that are copied to it.
 	DiskHeadroom float64 `json:"disk_headroom"`

@@ -36,7 +36,7 @@ type scope struct {
 }
 
 // evaluate returns the value of an expression, and reports its errors. It returns false unless the whole value
-// is known.
+// is known. If the evaluation fails, the value is cty.NilVal.
 func (l *loader) evaluate(e hclsyntax.Expression, in scope) (cty.Value, bool) {
 	if l.budget.Err != nil {
 		l.reportBudget(e.Range())
@@ -66,10 +66,10 @@ func (l *loader) evaluate(e hclsyntax.Expression, in scope) (cty.Value, bool) {
 		return cty.NilVal, false
 	}
 	known := v.IsWhollyKnown()
-	// HCL reported no error, so an unknown value has two possible causes. One is a variable or local whose own
-	// error is already reported. The other is a null that was passed to a function, which is reported here.
-	mayFollowFromEarlierError := l.HasGeneralError
-	if !known && !in.allowsUnknown && !mayFollowFromEarlierError {
+	isUnexpectedlyUnknown := !known && !in.allowsUnknown
+	// A variable or local with an error is unknown, and that error is already reported. Without an earlier
+	// error, the cause must be a null that was passed to a function.
+	if isUnexpectedlyUnknown && !l.HasGeneralError {
 		const detail = "It passes null to a function. Give that input a value."
 		l.add(diag.ErrorAt("invalid_expression", "The expression has no value", detail, e.Range()).About(in.topic))
 	}
@@ -93,8 +93,8 @@ func (l *loader) checkReferences(references []hcl.Traversal, topic string) bool 
 			continue
 		}
 		ok = false
-		// Searching for a similar name to suggest counts against the budget. Comparing two names looks at every
-		// pair of their letters.
+		// Charge the budget for referenceError's search for a similar name. Comparing two names looks at every
+		// pair of their letters. The estimate assumes that both names have the same length.
 		candidates := len(l.variables) + len(l.locals)
 		letterPairs := len(name) * len(name)
 		costPerCandidate := budget.ExpressionCost + letterPairs/budget.LetterPairsPerUnit
@@ -166,7 +166,8 @@ func (l *loader) evaluateCondition(condition, message hclsyntax.Expression, in s
 // a bool. A value of the wrong type, such as a list, is an error even while the value is unknown.
 func (l *loader) isFalse(condition hclsyntax.Expression, in scope) bool {
 	v, _ := l.evaluate(condition, in)
-	if v == cty.NilVal { // The evaluation has failed. A value that is only unknown is checked below.
+	hasFailed := v == cty.NilVal
+	if hasFailed {
 		return false
 	}
 	holds, err := convert.Convert(v, cty.Bool)
@@ -206,6 +207,11 @@ func (l *loader) functions(folder string) map[string]function.Function {
 // fileFunction returns the language's file(), which reads a text file. It reads only within the
 // given folder, which is "teams/NAME/" for a team and "" for the whole configuration. Paths are
 // always relative to the configuration's directory.
+//
+// The argument access decides the rest:
+//   - allSecrets: the file can contain credentials.
+//   - environmentOnly: a file with credentials is an error.
+//   - noSecrets: a file with credentials is an error, and any other file is noted as an input of the cache.
 func (l *loader) fileFunction(folder string, access secretAccess) function.Function {
 	dir := l.source
 	isForCredential := access == allSecrets

@@ -50,6 +50,7 @@ var functionCosts = map[string]func(args []cty.Value) int{
 	"toset":     conversionCost,
 	"csvdecode": func(args []cty.Value) int { return budget.ExpressionCost * len(budget.TextOf(args[0])) },
 	"trim": func(args []cty.Value) int {
+		// Each character of the text can be compared with each character of the cutset.
 		text, cutset := args[0], args[1]
 		return budget.CostOf(text) * budget.CostOf(cutset) / budget.ExpressionCost
 	},
@@ -150,7 +151,8 @@ const (
 	maxCombinations = 100_000
 )
 
-// oversizedVerb matches a verb whose width or precision can exceed maxPadding, such as %5000s or %*d.
+// oversizedVerb matches a verb whose width or precision has four or more digits, or is *. Examples are %5000s and %*d.
+// Any other width or precision is below maxPadding.
 var oversizedVerb = regexp.MustCompile(`%[^a-zA-Z%]*?([0-9]{4,}|\*)`)
 
 func checkFormat(args []cty.Value) error {

@@ -99,7 +99,7 @@ func pureFunctions(b *budget.Budget) map[string]function.Function {
 		"sum":            sum,
 	}
 	maps.Copy(out, standardFunctions)
-	for name, cost := range functionCosts {
+	for name, cost := range functionCosts { // One call can be charged more than once; see withCheck.
 		out[name] = withCheck(out[name], func(args []cty.Value) error { return b.Spend(cost(args)) })
 	}
 	for name, call := range budget.RegexCalls {
@@ -209,8 +209,8 @@ func withCheckOnce(f function.Function, check func([]cty.Value) error) function.
 	})
 }
 
-// lookup replaces cty's lookup, whose result is unknown if any element of the map is unknown. This one returns
-// the element for the key, even if other elements are unknown.
+// lookup replaces cty's lookup, whose result is unknown if any element is unknown. If a map has the key, this lookup
+// returns the element even if other elements are unknown. Objects and missing keys are left to cty's lookup.
 var lookup = function.New(&function.Spec{
 	Params: stdlib.LookupFunc.Params(),
 	Type:   stdlib.LookupFunc.ReturnTypeForValues,

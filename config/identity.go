@@ -42,8 +42,8 @@ func (all Identities) WithID(id string) (Identity, bool) {
 	return Identity{}, false
 }
 
-// Match finds a cluster in another version of the configuration. The argument own is the cluster's block in the
-// receiver's version. The result is its block in the other version.
+// Match finds the same cluster in two versions of the configuration. The lists all and other have the blocks of
+// the two versions. Given the block own from all, Match returns the matching block from other.
 //
 // Blocks match by id. If either block has no id, they match if their labels are equal, or if each version has
 // only one block.
@@ -91,6 +91,7 @@ func (l *loader) readIdentities(blocks []*hcl.Block) Identities {
 	if len(blocks) == 0 {
 		return Identities{{}}
 	}
+	// Evaluating the ids must not use up the evaluation budget of the rest of the configuration.
 	restoreBudget := l.budget.SetAside()
 	defer restoreBudget()
 	return lists.Map(blocks, func(b *hcl.Block) Identity { return Identity{Label: b.Labels[0], ID: l.statedID(b)} })
@@ -129,7 +130,8 @@ func idAttribute(b *hcl.Block) *hclsyntax.Attribute {
 }
 
 // checkIdentity reports an error if the cluster_id of the chosen block is not unique, or not in the files.
-// Commands that load only some blocks skip this check, so that they still work during an incident.
+// The check applies only if there are several cluster blocks. Commands that load only some blocks skip it, so that
+// they still work during an incident.
 func (l *loader) checkIdentity(d *Desired) {
 	stated := idAttribute(l.cluster)
 	loadsOnlySomeBlocks := l.options.Blocks != nil
@@ -137,12 +139,11 @@ func (l *loader) checkIdentity(d *Desired) {
 		return
 	}
 	own := d.Identity()
-	// own.ID comes from the files alone, while ClusterID can also come from flags and the environment.
-	isChangedFromOutside := own.ID != d.Cluster.ClusterID
-	// The comparison misses an env() or a variable that has no value in this run, because both ids are then "".
-	// In that case, the value of the expression is unknown.
-	isOutsideOfFiles := isChangedFromOutside || !l.quietValue(stated.Expr).IsKnown()
-	// Another error can also make the id unknown, so report this error only if there is no other.
+	// The id comes from outside of the files in two cases:
+	//  1. A flag or the environment has set it. It then differs from own.ID, which comes from the files alone.
+	//  2. It needs an env() or a variable that has no value in this run. It then cannot be evaluated.
+	isOutsideOfFiles := own.ID != d.Cluster.ClusterID || !l.quietValue(stated.Expr).IsKnown()
+	// Another error can also prevent the evaluation, so report this error only if there is no other.
 	if isOutsideOfFiles && !diag.HasErrors(l.All) {
 		l.add(diag.ErrorAt("invalid_value", "The cluster_id of cluster "+phrase.Quote(own.Label)+" is not in the files",
 			"With several clusters, it cannot come from env() or -var: a wrong value would send a job to another cluster. "+

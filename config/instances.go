@@ -24,9 +24,8 @@ type instance struct {
 	// name is the name in Kafka, and nameAt is where the files give it.
 	name   string
 	nameAt hcl.Range
-	// nameUnknown means that the attribute "name" or "for_each" has an error. That stops all plans
-	// for the block's folder. Such an instance declares nothing, but its block can still be read to
-	// find more errors.
+	// nameUnknown means that the attribute "name" or "for_each" has an error. Such an instance
+	// declares nothing, but its block can still be read to find more errors.
 	nameUnknown bool
 
 	syntax *hcl.Block
@@ -68,11 +67,12 @@ func (l *loader) expandForEach(syntax *hcl.Block, forEach *hclsyntax.Attribute) 
 	var all []instance
 	// Each instance evaluates the whole block again, except for_each. So its cost grows with the block's length.
 	repeatedBytes := budget.LengthOf(body) - budget.LengthOf(forEach)
+	costPerInstance := budget.InstanceCost + repeatedBytes/budget.BytesPerUnit
 	// If the attribute "clusters" uses each.key or each.value, the loop checks it for every element.
 	// Otherwise dropOtherClusters has already checked it for the whole block.
 	clustersVaryByElement := hasClustersPerElement(syntax)
 	for _, each := range elements {
-		if l.budget.Spend(budget.InstanceCost+repeatedBytes/budget.BytesPerUnit) != nil {
+		if l.budget.Spend(costPerInstance) != nil {
 			l.reportBudget(forEach.Expr.Range())
 			return nil
 		}
@@ -103,7 +103,9 @@ func (l *loader) instanceOf(syntax *hcl.Block, ctx *hcl.EvalContext) instance {
 // openInstance starts to read the block of an instance.
 func (l *loader) openInstance(in instance) *block {
 	b := l.open(in.syntax, in.ctx)
-	*b.failed = *b.failed || in.nameUnknown
+	if in.nameUnknown {
+		*b.failed = true
+	}
 	return b
 }
 

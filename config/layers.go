@@ -106,10 +106,13 @@ func readLayers(b *block) *layer {
 // readLayer reads the settings of one block.
 func readLayer(b *block) *layer {
 	innerBlocks := map[string]*block{"replicas": b.innerBlock("replicas"), "leaders": b.innerBlock("leaders")}
+	// The errors so far, such as a duplicate inner block, break the whole layer. An invalid attribute below does not.
+	isBroken := *b.failed
 	out := &layer{
+		// Lines is the same map as b.lines, to which s.read adds each attribute below.
 		Settings: Topic{Config: map[string]string{}, Source: sourceOf(b.at), Lines: b.lines},
 		stated:   map[string]diag.Source{},
-		broken:   *b.failed,
+		broken:   isBroken,
 	}
 	for _, s := range settings {
 		owner, name := b, s.path
@@ -140,15 +143,15 @@ func readLayer(b *block) *layer {
 	for key, c := range configs {
 		path := "config." + key
 		out.stated[path] = sourceOf(c.at)
-		switch {
-		case c.invalid:
-			out.invalid = append(out.invalid, path)
-		case c.text == "": // The config is null, which only hides the value of lower layers.
-			continue
-		default:
-			out.Settings.Config[key] = c.text
+		if isNull := c.text == "" && !c.invalid; isNull {
+			continue // A null only hides the value of lower layers.
 		}
 		out.Settings.Lines[path] = sourceOf(c.at)
+		if c.invalid {
+			out.invalid = append(out.invalid, path)
+		} else {
+			out.Settings.Config[key] = c.text
+		}
 	}
 	return out
 }
@@ -205,7 +208,7 @@ func (l *layer) agrees(other *layer, path string) bool {
 // passesErrorTo reports whether a topic inherits a setting with an error from this layer.
 func (l *layer) passesErrorTo(t *Topic) bool {
 	for _, path := range l.invalid {
-		// t.Lines points to the value that the topic ends up with. If a higher layer overrides it, the lines differ.
+		// t.Lines has the source line of the topic's final value. That line shows which layer has set the value.
 		comesFromThisLayer := t.Lines[path] == l.Settings.Lines[path]
 		if comesFromThisLayer {
 			return true

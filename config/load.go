@@ -26,10 +26,9 @@ type Options struct {
 	// Cluster is the label of the cluster block to evaluate the files for. It can be "" unless
 	// there are several.
 	Cluster string
-	// EarlierThan is set if the files are an earlier version of a configuration, and points to the
-	// later version. The field Cluster is then ignored. The files are evaluated for the same
-	// cluster as the later version, and declare nothing if they lack this cluster. See
-	// Identities.Match.
+	// EarlierThan is nil, or a later version of the configuration that is being loaded. The files are then evaluated
+	// for the cluster of that later version, and the field Cluster is ignored. If the files lack that cluster, they
+	// declare nothing. See Identities.Match.
 	EarlierThan *Desired
 
 	// Vars has values of variables as NAME=VALUE. If a name occurs twice, the last value wins.
@@ -71,7 +70,7 @@ type Options struct {
 	// result only shows what the files state, and must not be used to make a plan.
 	IgnoreContradictions bool
 
-	// skipsIDs is set when the files are loaded to evaluate a cluster_id. It keeps that load from starting another.
+	// skipsIDs leaves each cluster_id unevaluated. statedID sets it when it calls Load, to prevent endless recursion.
 	skipsIDs bool
 }
 
@@ -122,7 +121,7 @@ func Load(dir string, o Options) *Loaded {
 	l := newLoader(dir, o)
 	names, err := hclfile.List(l.source)
 	names = o.withEdited(names, isInTopFolder)
-	if err != nil && len(names) == 0 {
+	if err != nil && len(names) == 0 { // A failed listing is ignored if there are files anyway, such as edited ones.
 		l.add(diag.ErrorAt("unreadable", "Cannot read the configuration", phrase.Sentence(err), hcl.Range{}))
 		return &Loaded{Diagnostics: l.All}
 	}
@@ -235,7 +234,8 @@ func newLoader(dir string, o Options) *loader {
 
 // load evaluates the files. The order matters: later blocks use the results of earlier ones.
 func (l *loader) load(files []*hclfile.File) *Loaded {
-	defer l.noteWork(files, budget.Total)
+	const initialBudget = budget.Total
+	defer l.noteWork(files, initialBudget)
 	d := &Desired{}
 	for _, f := range files {
 		l.noteInput(f.Name, f.Src)
@@ -243,7 +243,7 @@ func (l *loader) load(files []*hclfile.File) *Loaded {
 		d.Files = append(d.Files, f.Name)
 	}
 	if !l.chooseCluster() {
-		if hasDiagnostics := len(l.All) > 0; hasDiagnostics {
+		if len(l.All) > 0 { // The diagnostics tell the user what is wrong.
 			return l.result(nil)
 		}
 		// The files are an earlier version that lacks the cluster, so they declare nothing for it.

@@ -73,8 +73,8 @@ func (l *loader) evaluateLocal(current *local, path []string) {
 		}
 		name := hclfile.ReferencedName(t)
 		if name == "" {
-			// A bare reference to "local" means all locals. It includes the current one, and is
-			// therefore a cycle.
+			// An expression such as keys(local) uses all locals, so the current local uses itself.
+			// The check below reports that cycle.
 			name = current.name
 		}
 		other := l.locals[name]

@@ -32,7 +32,7 @@ func (dirs LogDirs) At(path string) LogDir {
 	return LogDir{}
 }
 
-// Empties reports whether the log dir must end without replicas.
+// Empties reports whether the log dir must end up empty.
 func (d LogDir) Empties() bool { return d.Drain || d.Dead }
 
 // readLogDirs reads the log_dir blocks of a broker block, and sorts them by path.
@@ -41,6 +41,7 @@ func readLogDirs(broker *block) LogDirs {
 	first := map[string]*block{}
 	for _, b := range broker.innerBlocks("log_dir") {
 		dir := LogDir{Source: sourceOf(b.at)}
+		// The attributes are read first, so that invalid values are reported even if the labels are wrong.
 		read(b, "drain", &dir.Drain, asBool)
 		read(b, "dead", &dir.Dead, asBool)
 		if len(b.labels) != 1 {

@@ -83,7 +83,7 @@ func (l *loader) readValues() (blocks []ValueBlock) {
 			if kind == state.Quotas {
 				e.Name = readQuotaEntity(b, in).String()
 			}
-			// Do not report a failed block. Its name can be empty, and two empty names are no real duplicate.
+			// A block with errors can have an empty name, so do not report it as a duplicate.
 			if earlier, isRepeated := seen[e]; isRepeated && !*b.failed {
 				b.fail("duplicate_block", "Duplicate "+e.Words(), in.duplicateAdvice(earlier), in.nameAt)
 			}
@@ -138,8 +138,9 @@ func readValueAttributes(b *block, v *ValueBlock) {
 // accepts such a quota, which all but stops the clients.
 func warnOfBareRate(b *block, e state.Entity, attribute string, given cty.Value) {
 	const lowestUsual = 1000 // bytes per second
-	asLowBareNumber := asInteger(1, lowestUsual-1)
-	if n, err := asLowBareNumber(given); err == nil {
+	n, err := convertValue[int](given, cty.Number, "a whole number")
+	isBareNumber := err == nil
+	if isBareNumber && 0 < n && n < lowestUsual {
 		summary := fmt.Sprintf("Very small %s in %s", attribute, e.Words())
 		detail := fmt.Sprintf("%d bytes per second would almost stop a client. "+
 			`If you meant megabytes per second, write "%[1]dMB/s".`, n)
@@ -241,7 +242,7 @@ func asValue(kind *state.ValueKind, key *state.ValueKey, given cty.Value) (strin
 		return "", err
 	}
 	const largestExact = 1 << 53                   // Kafka stores a quota as a double.
-	number, _ := strconv.ParseFloat(canonical, 64) // Only the cases for numeric keys use it.
+	number, _ := strconv.ParseFloat(canonical, 64) // It is used only if the key is numeric.
 	isValidQuota := number > 0 && number <= largestExact
 	limitsConnections := key.Name == "max.connections" || key.Name == "max.connection.creation.rate"
 	switch {
@@ -254,7 +255,8 @@ func asValue(kind *state.ValueKind, key *state.ValueKey, given cty.Value) (strin
 	case limitsConnections && number < 1:
 		return "", errors.New("use 1 or more. With 0, Kafka refuses all connections, so nobody could undo the change. " +
 			"For no limit, use 2147483647")
-	case key.Type == state.TypeDouble:
+	}
+	if key.Type == state.TypeDouble {
 		// Kafka is written in Java, which does not accept Go's spelling of infinity.
 		javaInfinity := strings.NewReplacer("+Inf", "Infinity", "-Inf", "-Infinity")
 		canonical = javaInfinity.Replace(strconv.FormatFloat(number, 'f', -1, 64))
@@ -306,7 +308,7 @@ func canDeclareEntity(e state.Entity) bool {
 	}
 	// For a quota, check that reading its block would give the same entity again.
 	selectors := kind.SelectorsOf(e.Name)
-	if selectors == nil { // The block's name is the principal.
+	if selectors == nil { // The block needs no principal, client_id or ip, because its label is the principal.
 		selectors = map[string]string{state.QuotaPrincipal: e.Name}
 	}
 	entity, _, err := quotaEntityOf(selectors)
@@ -345,8 +347,8 @@ func readQuotaEntity(b *block, in instance) state.QuotaEntity {
 // quotaEntityOf returns the entity that the attributes principal, client_id and ip choose. The
 // argument maps each of these attributes that is set to its value. With an error, it also returns
 // the name of the invalid attribute.
-func quotaEntityOf(selectors map[string]string) (_ state.QuotaEntity, invalid string, _ error) {
-	entity := state.QuotaEntity{}
+func quotaEntityOf(selectors map[string]string) (entity state.QuotaEntity, invalidAttribute string, err error) {
+	entity = state.QuotaEntity{}
 	for _, attribute := range slices.Sorted(maps.Keys(selectors)) {
 		name := selectors[attribute]
 		if attribute == state.QuotaPrincipal && name != state.Wildcard {

@@ -47,7 +47,7 @@ func (d *Desired) Policy(name string) *Policy {
 func (p *Policy) Applies(topic string) bool { return wildcard.MatchAny(p.Topics, topic) }
 
 // Evaluate returns a diagnostic if the condition is false for the topic, or if
-// it cannot be evaluated.
+// it cannot be evaluated. All policies of a configuration share their budgets, so calls must not be concurrent.
 func (p *Policy) Evaluate(in PolicyInput) []diag.Diagnostic { return p.evaluate(in) }
 
 // readPolicies reads the policy blocks.
@@ -90,7 +90,7 @@ func (l *loader) checkPolicy(condition, message hclsyntax.Expression) bool {
 	ctx.Variables = unknownPolicyValues()
 	before := len(l.All)
 	within := scope{ctx: ctx, allowsUnknown: true}
-	// Only the diagnostics that these calls add matter here.
+	// Each of these calls adds the mistakes that it finds to l.All. Their results are not needed.
 	l.isFalse(condition, within)
 	l.evaluate(message, within)
 	l.checkPolicyWords(condition)
@@ -115,7 +115,9 @@ func (l *loader) evaluatePolicy(p Policy, condition, message hclsyntax.Expressio
 		l.budget.Slack = allowance // This raises the limit for a single value.
 		l.budget.Left += allowance
 	}
-	evaluation := *l // The copy collects only the diagnostics of this evaluation.
+	// Use a copy of the loader with no diagnostics, so that evaluation.All gets only those of this evaluation.
+	// The copy still spends l.budget.
+	evaluation := *l
 	evaluation.Set = diag.Set{}
 	isWithoutCluster := in.declared != nil // Only the values that the files declare are known then.
 	within := scope{ctx: ctx, topic: topic, allowsUnknown: isWithoutCluster}
@@ -133,12 +135,12 @@ func (l *loader) evaluatePolicy(p Policy, condition, message hclsyntax.Expressio
 // usePolicyBudget replaces l.budget for one evaluation of a policy, and returns a function that restores it.
 //
 // A policy about the whole plan gets a fresh budget. Other policies spend the budget of the topic's team, so that
-// one team's topics cannot make policies fail for other teams.
+// one team's topics cannot make policies fail for other teams. Each evaluation adds budget.PolicyAllowance.
 func (l *loader) usePolicyBudget(p Policy, team string) (restore func()) {
-	outer := *l.budget
-	available := budget.Budget{Left: budget.Total}
-	if ofTeam, known := l.policyBudgets[team]; known && !p.OfPlan {
-		available = ofTeam
+	original := *l.budget
+	available, teamHasBudget := l.policyBudgets[team]
+	if p.OfPlan || !teamHasBudget {
+		available = budget.Budget{Left: budget.Total}
 	}
 	// An exhausted budget stays exhausted, so that a policy that cannot be evaluated never passes.
 	*l.budget = budget.Budget{Left: available.Left + budget.PolicyAllowance, Err: available.Err}
@@ -146,7 +148,7 @@ func (l *loader) usePolicyBudget(p Policy, team string) (restore func()) {
 		if !p.OfPlan {
 			l.policyBudgets[team] = *l.budget
 		}
-		*l.budget = outer
+		*l.budget = original
 	}
 }
 

@@ -48,9 +48,10 @@ func (p *Policy) certainFailures(in PolicyInput) []diag.Diagnostic {
 		// which only the cluster knows.
 		return lists.Filter(failures, isViolation)
 	}
+	// Only evaluation errors are left. They are certain only if all values that the condition reads are known.
 	ctx := &hcl.EvalContext{Variables: in.declared}
 	isUnknown := func(r policyRead) bool {
-		v, _ := r.path.TraverseAbs(ctx) // After an error, the value is unknown.
+		v, _ := r.path.TraverseAbs(ctx) // If TraverseAbs fails, it returns an unknown value.
 		return !v.IsWhollyKnown()
 	}
 	if slices.ContainsFunc(p.reads, isUnknown) {
@@ -99,13 +100,13 @@ func (p *Policy) declaredConfig(t *Topic) cty.Value {
 	values := map[string]cty.Value{}
 	for _, r := range p.reads {
 		names := namesIn(r.path) // For example: topic, config, retention.ms
-		isWholeVariable := len(names) == 1
-		readsConfig := names[0] == "topic" && (isWholeVariable || names[1] == "config")
-		if !readsConfig {
-			continue
-		}
-		if len(names) < 3 { // A reference to topic or topic.config has no key, so it reads the whole map.
+		readsWholeMap := slices.Equal(names, []string{"topic"}) || slices.Equal(names, []string{"topic", "config"})
+		if readsWholeMap {
 			return unknown
+		}
+		readsOneKey := len(names) >= 3 && names[0] == "topic" && names[1] == "config"
+		if !readsOneKey {
+			continue
 		}
 		key := names[2]
 		if r.asksForKey && t.Config[key] == "" {
@@ -124,8 +125,12 @@ func (p *Policy) declaredConfig(t *Topic) cty.Value {
 
 // namesIn returns the steps of a reference: "topic", "config" and "a" for topic.config["a"].
 func namesIn(path hcl.Traversal) []string {
-	names := []string{path.RootName()}
-	for _, step := range path[1:] {
+	return append([]string{path.RootName()}, stepNames(path[1:])...)
+}
+
+// stepNames returns the name of each attribute or key in steps. A list index such as [0] has the name "".
+func stepNames(steps hcl.Traversal) (names []string) {
+	for _, step := range steps {
 		switch step := step.(type) {
 		case hcl.TraverseAttr:
 			names = append(names, step.Name)

@@ -14,13 +14,15 @@ type PolicyInput struct {
 	Change PolicyChange `cty:"change"`
 	Plan   PolicyPlan   `cty:"plan"`
 
-	// declared is nil, or has the variables for a check without a cluster. Some of their values are unknown.
+	// declared replaces the fields above if a policy is checked without a cluster, and is nil otherwise. It has the
+	// values that the files declare. The other values are unknown.
 	declared map[string]cty.Value
-	// converted is nil, or has the variables that Convert has made from the fields.
+	// converted caches the fields above as cty values. It is nil until Convert is called.
 	converted map[string]cty.Value
 }
 
-// Convert prepares an input that several policies evaluate. Later changes of its fields have no effect.
+// Convert converts the fields to cty values once, so that several policies can use the result. Later changes of
+// the fields have no effect.
 func (in *PolicyInput) Convert() { in.converted = in.variables() }
 
 // PolicyTopic is a topic as it will be after the plan.
@@ -82,7 +84,8 @@ type PolicyPlan struct {
 	// Risks has the codes of all warnings of the plan, including those that ignore_warning turns off.
 	Risks []string `cty:"risks"`
 
-	// Edits supplies the list plan.edits. Nil stands for an empty list.
+	// Edits supplies the list plan.edits. Nil stands for an empty list. The field has no cty tag, because
+	// PolicyEdits.addTo builds the list only if a policy uses it.
 	Edits *PolicyEdits
 }
 

@@ -17,7 +17,8 @@ import (
 // policyRead is one reference to the variables topic, change or plan.
 type policyRead struct {
 	path hcl.Traversal
-	// word is set if the condition only looks for this word in the value, as in change.action == "delete".
+	// word is set if the condition only tests the value for one constant string. In change.action == "delete",
+	// the word is "delete".
 	word *string
 	// asksForKey means that the condition tests whether a key exists, as in contains(keys(topic.config), "a").
 	// The path then ends with that key.
@@ -35,10 +36,10 @@ func (p *Policy) ReadsTheSame(a, b PolicyInput) bool {
 	return lists.All(p.reads, func(r policyRead) bool { return r.valueIn(first).RawEquals(r.valueIn(second)) })
 }
 
-// valueIn returns the value that the reference reads. If the map lacks the key, it returns cty.DynamicVal.
-// If r.word is set, the result is a bool that says whether the value has that word.
+// valueIn returns what the condition learns from the reference. Without r.word, that is the value at r.path.
+// With r.word, it is a bool: whether that value is the word, or is a list that contains the word.
 func (r policyRead) valueIn(ctx *hcl.EvalContext) cty.Value {
-	v, _ := r.path.TraverseAbs(ctx)
+	v, _ := r.path.TraverseAbs(ctx) // A missing key gives cty.DynamicVal, so two missing keys compare as equal.
 	if r.word == nil {
 		return v
 	}
@@ -119,7 +120,7 @@ func (l *loader) selectionIn(node hclsyntax.Node) (valueSelection, bool) {
 			}
 			return valueSelection{kind: presenceOfWord, whole: e.Args[0], part: e.Args[1]}, true
 		}
-	case *hclsyntax.BinaryOpExpr: // The action is a word, so the only useful operators are == and !=.
+	case *hclsyntax.BinaryOpExpr: // The operator needs no check: only == and != make sense for an action.
 		if l.text(e.LHS.Range()) == "change.action" {
 			return valueSelection{kind: presenceOfWord, whole: e.LHS, part: e.RHS}, true
 		}

@@ -32,7 +32,7 @@ func (l *loader) checkPolicyWords(e hclsyntax.Expression) {
 			loops = append(loops, loop)
 		}
 		if pair := comparedIn(node); pair != nil {
-			// The words to check can be on either side.
+			// The words can be on either side: change.action == "create", or "create" == change.action.
 			left, right := pair[0], pair[1]
 			leftOrigin, rightOrigin := originOf(left, loops), originOf(right, loops)
 			l.checkActionsAndRisks(leftOrigin, rightOrigin)
@@ -87,10 +87,11 @@ func originOf(operand hclsyntax.Expression, loops []*hclsyntax.ForExpr) hclsynta
 	return operand
 }
 
-// loopOf returns the index of the loop whose variable a reference starts with, or -1.
+// loopOf returns the index of the innermost loop that encloses a reference and declares its first name, or -1.
 func loopOf(reference *hclsyntax.ScopeTraversalExpr, loops []*hclsyntax.ForExpr) int {
 	for i, loop := range slices.Backward(loops) {
-		if loop.ValVar == reference.Traversal.RootName() && loop.SrcRange.Overlaps(reference.SrcRange) {
+		enclosesReference := loop.SrcRange.Overlaps(reference.SrcRange)
+		if enclosesReference && loop.ValVar == reference.Traversal.RootName() {
 			return i
 		}
 	}
@@ -100,54 +101,44 @@ func loopOf(reference *hclsyntax.ScopeTraversalExpr, loops []*hclsyntax.ForExpr)
 // editAttribute returns the attribute that an expression takes from the elements of plan.edits, or "".
 // For example, it returns "field" for plan.edits[*].field.
 func editAttribute(e hclsyntax.Expression, loops []*hclsyntax.ForExpr) string {
-	anyEdit := []string{"plan", "edits", anyElement}
-	path := pathOf(e, loops)
-	if len(path) > len(anyEdit) && slices.Equal(path[:len(anyEdit)], anyEdit) {
-		return path[len(anyEdit)]
+	if path, readsEdits := pathInEdit(e, loops); readsEdits && len(path) > 0 {
+		return path[0]
 	}
 	return ""
 }
 
-// anyElement stands for [*] or a list index in a path. It is "" because namesIn returns "" for an index such as [0].
-const anyElement = ""
-
-// pathOf returns the names along a reference, and follows loops and splats. For both plan.edits[*].field and
-// [for e in plan.edits : e.field], it returns "plan", "edits", anyElement and "field". If the origin is unknown,
-// the result is empty or starts with anyElement.
-func pathOf(expression hclsyntax.Expression, loops []*hclsyntax.ForExpr) []string {
+// pathInEdit reports whether an expression reads from plan.edits, and returns the names that it looks up in an edit:
+//
+//	plan.edits                        no names
+//	plan.edits[0].field               "field"
+//	plan.edits[*].field               "field"
+//	[for e in plan.edits : e.field]   "field"
+func pathInEdit(expression hclsyntax.Expression, loops []*hclsyntax.ForExpr) (path []string, readsEdits bool) {
 	switch e := hcl.UnwrapExpression(expression).(type) {
 	case *hclsyntax.ScopeTraversalExpr:
-		names := namesIn(e.Traversal)
 		if i := loopOf(e, loops); i >= 0 {
-			collection := pathOf(loops[i].CollExpr, loops[:i])
-			attributes := names[1:] // The first name is the loop's variable.
-			return append(elementPath(collection), attributes...)
+			path, readsEdits = pathInEdit(loops[i].CollExpr, loops[:i])
+			afterLoopVariable := e.Traversal[1:]
+			return append(path, stepNames(afterLoopVariable)...), readsEdits
 		}
-		return names
+		names := namesIn(e.Traversal)
+		if slices.Equal(names, []string{"plan", "edits"}) {
+			return nil, true
+		}
+		const listIndex = "" // See stepNames.
+		oneEdit := []string{"plan", "edits", listIndex}
+		if len(names) >= len(oneEdit) && slices.Equal(names[:len(oneEdit)], oneEdit) {
+			return names[len(oneEdit):], true
+		}
 	case *hclsyntax.ForExpr:
-		return pathOf(e.ValExpr, append(slices.Clip(loops), e))
+		return pathInEdit(e.ValExpr, append(slices.Clip(loops), e))
 	case *hclsyntax.SplatExpr:
-		if each, isPath := hcl.UnwrapExpression(e.Each).(*hclsyntax.RelativeTraversalExpr); isPath {
-			// namesIn needs a root, which the part after [*] lacks. Add an empty root, and drop its name again.
-			withEmptyRoot := append(hcl.Traversal{hcl.TraverseRoot{}}, each.Traversal...)
-			attributes := namesIn(withEmptyRoot)[1:]
-			return append(elementPath(pathOf(e.Source, loops)), attributes...)
+		if afterSplat, isPath := hcl.UnwrapExpression(e.Each).(*hclsyntax.RelativeTraversalExpr); isPath {
+			path, readsEdits = pathInEdit(e.Source, loops)
+			return append(path, stepNames(afterSplat.Traversal)...), readsEdits
 		}
 	}
-	return nil
-}
-
-// elementPath returns the path of a list's elements. It is only meant for plan.edits and the lists made from it:
-//
-//	list                  its elements
-//	plan.edits            plan.edits[*]
-//	plan.edits[*].field   plan.edits[*].field
-func elementPath(list []string) []string {
-	const editsPathLength = 2 // "plan" and "edits"
-	if alreadyNamesElements := len(list) > editsPathLength; alreadyNamesElements {
-		return list
-	}
-	return append(list, anyElement)
+	return nil, false
 }
 
 // checkFields reports unknown field names in a comparison with an edit's attribute "field". It ignores other

@@ -23,8 +23,8 @@ type Principal struct {
 	Folder string
 	// ACLs has the ACLs from the block's attributes, followed by those from its allow and deny blocks.
 	ACLs []state.ACL
-	// InRules is how many of the ACLs come from allow and deny blocks.
-	InRules int `json:"-"`
+	// RuleACLCount is how many of the ACLs come from rules, which are the allow and deny blocks.
+	RuleACLCount int `json:"-"`
 	// AllowClusterLockout allows a plan to take ClusterAction away, although the brokers may depend on it.
 	AllowClusterLockout bool `json:",omitempty"`
 	// Broken means that the block has errors, so its ACLs are unknown.
@@ -32,7 +32,7 @@ type Principal struct {
 	Source diag.Source `json:"-"`
 }
 
-// AllowsClusterLockout reports whether a block of a principal in the top folder has allow_cluster_lockout = true.
+// AllowsClusterLockout reports whether the top folder sets allow_cluster_lockout = true for a principal.
 func (d *Desired) AllowsClusterLockout(name string) bool {
 	if absent := d.AbsentPrincipal(name); absent != nil && absent.AllowClusterLockout {
 		return true
@@ -129,7 +129,7 @@ func (l *loader) readPrincipals(team *Team) (principals []Principal) {
 		for _, rule := range slices.Concat(b.innerBlocks("allow"), b.innerBlocks("deny")) {
 			acls := readRule(rule, p.Name, team)
 			p.ACLs = append(p.ACLs, acls...)
-			p.InRules += len(acls)
+			p.RuleACLCount += len(acls)
 		}
 		read(b, "allow_cluster_lockout", &p.AllowClusterLockout, asBool)
 		checkPrincipal(b, &p, in.nameAt)

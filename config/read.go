@@ -226,36 +226,50 @@ func (l *loader) withHint(d diag.Diagnostic, path string) diag.Diagnostic {
 		return d
 	}
 	name := l.text(d.At)
-	allowsConfig := schema.HasName(path, "config")
-	similarKey := topicconfig.SuggestKey(name)
-	parent, isInOnBlock := strings.CutSuffix(path, ".on")
-	hint := habits.Hint(habits.Name, name)
-	isOnlyForTopics := schema.HasName("topic", name) && !schema.HasName("defaults", name)
-	isOnlyForParent := schema.HasName(parent, name) && !schema.HasName(path, name)
-	allowsClustersButNotOn := schema.HasName(path, "clusters") && !schema.HasName(path, "on")
-	switch {
-	case strings.HasPrefix(path, "defaults") && isOnlyForTopics:
-		d.Detail = fmt.Sprintf("Only topic blocks can set %s.", name)
-	case isInOnBlock && isOnlyForParent:
-		d.Detail = fmt.Sprintf("An on block cannot have %s. Move it to the %s block.", name, parent)
-	case name == "on" && allowsClustersButNotOn:
-		d.Detail = fmt.Sprintf(`A %s block cannot have on. Write one block for each cluster, with clusters = ["NAME"].`, path)
-	case path == "broker" && (name == "config" || name == "configs"):
-		d.Detail = "ballast does not manage the configs of single brokers. " +
-			"For all brokers, use a broker_defaults block. For one, use kafka-configs."
-	case path == "cluster" && (name == "config" || name == "configs"):
-		d.Detail = "The cluster block only says how to connect. " +
-			"Move config to a broker_defaults block for the brokers, or to a defaults block for your topics."
-	case path == "cluster" && schema.HasName("cluster.sasl", name):
-		d.Detail = fmt.Sprintf("Move it into a sasl block: sasl { %s = … }", name)
-	case strings.HasPrefix(path, "cluster."):
-		return d // The message of hcl already suggests the right name, such as "username" for "user".
-	case hint != "":
+	if hint := hintForUnknownName(name, path); hint != "" {
 		d.Detail = hint
-	case allowsConfig && state.ValueKindOf(path) != nil: // The block is, for instance, broker_defaults.
-		d.Detail = `Kafka's configs go into a map: config = { "KEY" = … }`
-	case allowsConfig && similarKey != "" && similarKey != state.MinISRConfig: // The min ISR has its own attribute.
-		d.Detail = fmt.Sprintf("Kafka's topic configs go into a map: config = { %q = … }", similarKey)
 	}
 	return d
+}
+
+// hintForUnknownName returns advice about a name that the block at path cannot have, or "".
+func hintForUnknownName(name, path string) string {
+	isOnlyForTopics := schema.HasName("topic", name) && !schema.HasName("defaults", name)
+	if strings.HasPrefix(path, "defaults") && isOnlyForTopics {
+		return fmt.Sprintf("Only topic blocks can set %s.", name)
+	}
+	parent, isInOnBlock := strings.CutSuffix(path, ".on")
+	if isInOnBlock && schema.HasName(parent, name) && !schema.HasName(path, name) {
+		return fmt.Sprintf("An on block cannot have %s. Move it to the %s block.", name, parent)
+	}
+	switch {
+	case name == "on" && schema.HasName(path, "clusters") && !schema.HasName(path, "on"):
+		return fmt.Sprintf(`A %s block cannot have on. Write one block for each cluster, with clusters = ["NAME"].`, path)
+	case path == "broker" && (name == "config" || name == "configs"):
+		return "ballast does not manage the configs of single brokers. " +
+			"For all brokers, use a broker_defaults block. For one, use kafka-configs."
+	case path == "cluster" && (name == "config" || name == "configs"):
+		return "The cluster block only says how to connect. " +
+			"Move config to a broker_defaults block for the brokers, or to a defaults block for your topics."
+	case path == "cluster" && schema.HasName("cluster.sasl", name):
+		return fmt.Sprintf("Move it into a sasl block: sasl { %s = … }", name)
+	case strings.HasPrefix(path, "cluster."):
+		return "" // The message of hcl already suggests the right name, such as "username" for "user".
+	}
+	if hint := habits.Hint(habits.Name, name); hint != "" {
+		return hint
+	}
+	if !schema.HasName(path, "config") {
+		return ""
+	}
+	// A block of plain values, such as broker_defaults, has no topic configs to suggest.
+	if hasPlainValues := state.ValueKindOf(path) != nil; hasPlainValues {
+		return `Kafka's configs go into a map: config = { "KEY" = … }`
+	}
+	similarKey := topicconfig.SuggestKey(name)
+	hasOwnAttribute := similarKey == state.MinISRConfig
+	if similarKey != "" && !hasOwnAttribute {
+		return fmt.Sprintf("Kafka's topic configs go into a map: config = { %q = … }", similarKey)
+	}
+	return ""
 }

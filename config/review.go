@@ -134,9 +134,9 @@ const maxShownPath = 120
 // hideCredentials hides an attribute of the cluster block, unless it is known to be harmless.
 func (l *loader) hideCredentials(name string, e hclsyntax.Expression, lines []reviewLine) []reviewLine {
 	call, isCall := hcl.UnwrapExpression(e).(*hclsyntax.FunctionCallExpr)
-	// Only the first argument of env is a name. Any other argument could be the secret itself.
-	onlyNamesEnvVariable := isCall && call.Name == "env" && len(call.Args) == 1
-	if onlyNamesEnvVariable || slices.Contains(publicAttributes, name) {
+	// env("NAME") is safe to show. In env("NAME", "default"), the default could be a secret.
+	isEnvWithoutDefault := isCall && call.Name == "env" && len(call.Args) == 1
+	if isEnvWithoutDefault || slices.Contains(publicAttributes, name) {
 		return lines
 	}
 	path, isText := l.plainText(e)
@@ -144,7 +144,8 @@ func (l *loader) hideCredentials(name string, e hclsyntax.Expression, lines []re
 	looksLikeKey := len(path) > maxShownPath || strings.Contains(path, pemMarker)
 	if strings.HasSuffix(name, "_file") && isText && !looksLikeKey {
 		// Show the path, and compare the content too, so that the review reports a replaced file.
-		content, _ := hclfile.ReadWithin(l.source, "", path) // If the file cannot be read, connecting will report that.
+		// A file that is unreadable, or outside of the configuration's directory, counts as empty.
+		content, _ := hclfile.ReadWithin(l.source, "", path)
 		lines[0].hidden = string(content)
 		return lines
 	}
@@ -160,9 +161,10 @@ func hide(lines []reviewLine) reviewLine {
 	return reviewLine{shown: hiddenText, hidden: all.String()}
 }
 
-// describeExpression returns at least one line. The first has the value of the expression. If the value is unknown,
-// or could be a secret from env, the first line has the source text instead. A comment then follows for each
-// variable, local and file in that text:
+// describeExpression returns the value of an expression as one reviewLine.
+//
+// If the value is unknown or uses env, it returns the source text instead, and then one comment for each variable,
+// local and file that the expression uses:
 //
 //	env(var.name)
 //	# var.name = "KAFKA_USER"
@@ -215,7 +217,10 @@ func (l *loader) plainText(e hclsyntax.Expression) (string, bool) {
 func callsOf(node hclsyntax.Node, function string) []*hclsyntax.FunctionCallExpr {
 	var calls []*hclsyntax.FunctionCallExpr
 	_ = hclsyntax.VisitAll(node, func(n hclsyntax.Node) hcl.Diagnostics {
-		e, _ := n.(hclsyntax.Expression)
+		e, isExpression := n.(hclsyntax.Expression)
+		if !isExpression {
+			return nil
+		}
 		if call, ok := hcl.UnwrapExpression(e).(*hclsyntax.FunctionCallExpr); ok && call.Name == function {
 			calls = append(calls, call)
 		}

@@ -54,7 +54,8 @@ var credentialAttributes = []string{"password", "token", "cert_pem", "key_pem", 
 // An environment variable that was read in the private scope counts as a credential. From then on, env() refuses
 // that variable in the shown scope.
 func (l *loader) clusterScopes() (shown, private scope) {
-	isCredential := map[string]bool{} // The keys are names of environment variables.
+	// The keys are names of environment variables. The private env() adds to this map, and the shown env() checks it.
+	isCredential := map[string]bool{}
 	variables := map[string]cty.Value{}
 	for name, v := range l.variables {
 		variables[name] = v.value
@@ -210,7 +211,8 @@ func (l *loader) namesOnlyItsInput(d *hcl.Diagnostic) bool {
 	if readsFile := len(callsOf(argument, "file")) > 0; readsFile {
 		return false
 	}
-	// Evaluate the argument without secrets and with them. If the results are equal, it contains no secret.
+	// The error quotes the value that the argument had with access to secrets. That value is safe to show if the
+	// argument has the same value without that access.
 	textWithoutSecrets, isKnown := l.plainText(argument)
 	valueWithSecrets, _ := argument.Value(d.EvalContext)
 	return isKnown && textWithoutSecrets == budget.TextOf(valueWithSecrets)
@@ -303,10 +305,10 @@ func (l *loader) namesOf(references []hcl.Traversal) (names []string) {
 	return names
 }
 
-// withoutHidden deletes the entries that this folder cannot use from values, and returns the rest as an object.
-// The argument object is "var" or "local".
-func (l *loader) withoutHidden(object string, values map[string]cty.Value) cty.Value {
-	maps.DeleteFunc(values, func(name string, _ cty.Value) bool { return l.hidden[object+"."+name] })
+// withoutHidden deletes the entries that l.hidden names from values, and returns the rest as an object.
+// rootName is "var" or "local".
+func (l *loader) withoutHidden(rootName string, values map[string]cty.Value) cty.Value {
+	maps.DeleteFunc(values, func(name string, _ cty.Value) bool { return l.hidden[rootName+"."+name] })
 	return cty.ObjectVal(values)
 }
 

@@ -11,9 +11,11 @@ import (
 )
 
 // Starter returns the text of the first configuration, which `ballast init` writes. The configuration is valid
-// and declares no topic, so its plan changes nothing. It uses the name, addresses, id and properties file of
-// c, and has examples in place of those that are empty. The number of brokers is 0 if it is unknown. A cluster without
-// consumer groups gets a local journal.
+// and declares no topic, so its plan changes nothing.
+//
+//   - c fills the cluster block. A missing name, address or id is replaced by an example.
+//   - brokers is the number of brokers, or 0 if that is unknown.
+//   - hasGroups says whether the cluster supports consumer groups. Without them, the journal is local.
 func Starter(c Cluster, brokers int, hasGroups bool) []byte {
 	text := func(s string) string { return hclfile.ValueText(cty.StringVal(s)) }
 	var addresses []string

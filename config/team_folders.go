@@ -64,12 +64,12 @@ func (l *loader) evaluateFolder(d *Desired, team *Team, hidden map[string]bool) 
 	principals := own.readPrincipals(team)
 	var topics []*declaration
 	for _, t := range own.readDeclarations(d) {
-		if team.Topics == nil { // The team block has an error, which is already reported.
-			t.broken = true
-			topics = append(topics, t)
-		} else if own.checkOwner(d, team, t) {
-			topics = append(topics, t)
+		if hasInvalidGlobs := team.Topics == nil; hasInvalidGlobs {
+			t.broken = true // The owner cannot be checked. The error in the team block is already reported.
+		} else if !own.checkOwner(d, team, t) {
+			continue
 		}
+		topics = append(topics, t)
 	}
 
 	l.dropSyntax(names, topics)
@@ -117,7 +117,8 @@ func firstErrors(diags []diag.Diagnostic) []diag.Diagnostic {
 func (l *loader) loaderFor(team *Team, hidden map[string]bool) *loader {
 	own := *l // Both loaders share the maps that are not replaced below, such as files.
 	own.team = team
-	// An error in the top folder can leave values unknown. Keep HasGeneralError, so that the team is not blamed.
+	// An error in the top folder can leave variables and locals unknown. While HasGeneralError is set, a team's
+	// expression that uses such a value causes no second error.
 	own.Set = diag.Set{HasGeneralError: l.HasGeneralError}
 	own.budget = &budget.Budget{Left: budget.OfTeam}
 	own.blocks = map[string][]*hcl.Block{}
@@ -168,7 +169,7 @@ func (l *loader) addTeamFiles(team *Team) (names []string) {
 	return names
 }
 
-// checkTeamFolder reports everything that can make a folder differ between a commit and a checkout:
+// checkTeamFolder refuses the things that can make a folder differ between a commit and a checkout:
 // submodules, symbolic links and .gitattributes files. A team could use these to hide a change from its
 // reviewers.
 func (l *loader) checkTeamFolder(folder string) {
@@ -192,8 +193,8 @@ func (l *loader) checkTeamFolder(folder string) {
 		"It changes how git checks out files. Remove it, or move its lines to the top of the repository.")
 }
 
-// checkOwner reports whether a team can declare a topic, and adds an error if not. The error must stop this team's
-// plans, and not the plans of the topic's owner. So it does not get the address "topic.NAME".
+// checkOwner reports whether a team can declare a topic, and adds an error if not. The error is a general one,
+// which makes this team Broken. An error about the topic would stop the plans of the topic's owner instead.
 func (l *loader) checkOwner(d *Desired, team *Team, t *declaration) bool {
 	if t.nameUnknown || team.OwnsTopic(t.name) {
 		return true

@@ -45,7 +45,7 @@ func (t *Team) OwnsTopic(name string) bool {
 func (t *Team) owns(r state.Resource) bool {
 	name, isPrefix := r.Prefix()
 	matches := slices.ContainsFunc(t.Topics, func(glob string) bool {
-		// A prefix covers names with any ending, so the glob must allow any ending, too.
+		// The prefix "pay" also covers "payroll". So the glob "pay*" owns that prefix, but the glob "pay" does not.
 		allowsAnyEnding := strings.HasSuffix(glob, "*")
 		return wildcard.Match(glob, name) && (!isPrefix || allowsAnyEnding)
 	})
@@ -55,8 +55,11 @@ func (t *Team) owns(r state.Resource) bool {
 
 // reachesJournal reports whether a resource covers the topic of a journal, or the group of its lock.
 func (t *Team) reachesJournal(r state.Resource) bool {
+	if r.Kind == state.OnTransactionalID {
+		return false // Only the names of topics and groups are reserved for journals.
+	}
 	covers := func(name string) bool { return r.Covers(state.Resource{Kind: r.Kind, Name: name}) }
-	return r.Kind != state.OnTransactionalID && slices.ContainsFunc(t.journals, covers)
+	return slices.ContainsFunc(t.journals, covers)
 }
 
 // IsOfBrokenTeam reports whether a topic belongs to a team whose folder cannot be read.

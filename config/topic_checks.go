@@ -48,11 +48,11 @@ func checkTopic(t *Topic, d *Desired) []diag.Diagnostic {
 	return c.found
 }
 
-// desiredForTopicChecks returns d, but without its broker blocks if the files come from a git commit.
+// desiredForTopicChecks hides the drains from the topic checks if the files come from a git commit, as they do when a
+// merge is applied. Otherwise it returns d.
 //
-// Suppose that a commit drains broker 3, and a topic is pinned to that broker. Applying the merged commit must leave
-// this topic in place, and not fail. So the checks must not see the drain. The planner still checks the topics that
-// change.
+// For example, a merged commit drains broker 3, and a topic is pinned to broker 3. Apply must leave that topic in
+// place instead of failing. The planner still checks the topics that change.
 func (l *loader) desiredForTopicChecks(d *Desired) *Desired {
 	if l.options.Commit == nil {
 		return d
@@ -213,7 +213,12 @@ func (c *topicCheck) allowedBrokers() (allowed []state.BrokerID, allowedBy strin
 	case listed == nil:
 		return ofClass, c.cite("replicas.class")
 	}
-	both := slices.DeleteFunc(slices.Clone(listed), func(id state.BrokerID) bool { return !slices.Contains(ofClass, id) })
+	both := []state.BrokerID{} // This must not be nil, because nil allows all brokers.
+	for _, id := range listed {
+		if slices.Contains(ofClass, id) {
+			both = append(both, id)
+		}
+	}
 	return both, c.cite("replicas.brokers") + " with " + c.cite("replicas.class")
 }
 

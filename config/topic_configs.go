@@ -33,13 +33,13 @@ type configValue struct {
 // readConfig reads the attributes "config" and "min_insync_replicas" of a block. It returns false
 // if "config" is invalid as a whole, so that its keys are unknown.
 func readConfig(original *block) (configs map[string]configValue, keysKnown bool) {
-	// Topic.Lines lists configs as "config.KEY", but the function read would add "config" and "min_insync_replicas".
-	// So use a copy of the block, whose lines are thrown away.
+	// Each call of read adds the attribute's name to b.lines, where b.isSet looks it up. These two names must stay out of
+	// the original's lines, because Topic.Lines lists each config as "config.KEY". So b is a copy with its own map.
+	// Errors still reach the original, because b.failed is a pointer.
 	b := *original
 	b.lines = map[string]diag.Source{}
 	read(&b, "config", &configs, b.asConfigs)
-	isInvalidAsWhole := b.isSet("config") && configs == nil
-	keysKnown = !isInvalidAsWhole
+	keysKnown = configs != nil || !b.isSet("config")
 	if configs == nil {
 		configs = map[string]configValue{}
 	}
@@ -57,9 +57,9 @@ func readConfig(original *block) (configs map[string]configValue, keysKnown bool
 	c := configValue{at: attribute.SrcRange}
 	if minISR > 0 {
 		c.text = strconv.Itoa(minISR)
-	} else if b.isSet("min_insync_replicas") { // The value is not null, so read has rejected it.
-		c.invalid = true
 	}
+	// minISR stays 0 if the value is null or invalid. Of these two, only an invalid value counts as set.
+	c.invalid = minISR == 0 && b.isSet("min_insync_replicas")
 	configs[state.MinISRConfig] = c
 	return configs, keysKnown
 }
@@ -127,7 +127,7 @@ func (b *block) configText(key string, v cty.Value, at hcl.Range) (text string, 
 	if err == nil {
 		text, err = topicconfig.InKafkaUnits(key, given)
 	}
-	// Words from other tools, such as "forever", get advice in place of a parse error.
+	// If the value is a word from another tool, such as "forever", a hint replaces any error from above.
 	if hint := habits.Hint(habits.Value, given); hint != "" && info.Type == state.TypeLong {
 		err = errors.New(hint)
 	}
@@ -165,7 +165,7 @@ func asConfigText(v cty.Value) (string, error) {
 }
 
 // isConstantNull reports whether an expression is null without any variable or function.
-// `config = null` discards all configs of the defaults, but `config = var.x` must not, even if var.x is null.
+// For example, it is true for `null`, and false for `var.x` even if that variable is null.
 func isConstantNull(e hclsyntax.Expression) bool {
 	v, diags := e.Value(nil)
 	return !diags.HasErrors() && v.IsNull()

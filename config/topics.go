@@ -102,7 +102,7 @@ func (d *Desired) sortTopics() {
 func (l *loader) readTopic(t *declaration, d *Desired) {
 	own := readLayers(t.block)
 	if l.budget.Spend(comparisonCost(&own.Settings)) != nil {
-		own = &layer{} // The lists are too long to check. The exhausted budget is reported later.
+		own = &layer{} // The lists are too long to check. readDeclarations reports the exhausted budget.
 	}
 	namedDefaults := d.patternsOf(t.name)
 	defaults := namedDefaults.overlayOn(l.defaults.Settings)
@@ -115,7 +115,7 @@ func (l *loader) readTopic(t *declaration, d *Desired) {
 	errs := checkTopic(&topic, l.desiredForTopicChecks(d))
 	for _, c := range namedDefaults.conflicts() {
 		// Two defaults blocks can disagree about an attribute, as long as the topic does not inherit it.
-		if !own.hides(c.path) {
+		if isInherited := !own.hides(c.path); isInherited {
 			errs = append(errs, c.diagnostic(t.name))
 		}
 	}
@@ -153,7 +153,8 @@ func CheckTopicName(name string) error {
 // journal's topic. Kafka also refuses two names that differ only in '.' and '_', because their metrics would
 // collide.
 //
-// It reports with l.Set.Add, because l.add charges the top folder's budget, which a team could then exhaust.
+// The declarations include those of teams. A team's errors must not use up the top folder's budget, so this
+// function calls l.Set.Add instead of l.add.
 func (l *loader) checkTopicNames(all []*declaration, d *Desired) {
 	j := d.Journal
 	byName := map[string]*declaration{}
@@ -208,21 +209,27 @@ func (l *loader) reportCollision(d *Desired, first, second *declaration) {
 	l.Set.Add(collision.About(second.name))
 }
 
-// comparisonCost is the cost of checking the lists of a topic against each other. Each config key is compared
-// with ignore_config, each rack with replicas.racks, and each broker with replicas.brokers. Lists of names are
-// measured in bytes, because long names take longer to compare.
+// comparisonCost estimates the work of checking the lists of a topic against each other. The checks compare:
+//
+//   - each config key with ignore_config
+//   - each rack with replicas.racks
+//   - each broker with replicas.brokers
+//
+// Comparing two lists costs the product of their sizes. The size of a list of names is in bytes, because long names
+// take longer to compare.
 func comparisonCost(t *Topic) int {
 	bytesOf := func(names ...[]string) int { return len(strings.Join(slices.Concat(names...), ",")) }
 	const inheritedBytes = 100 // This estimates the keys and racks that come from defaults.
 	keyBytes := bytesOf(slices.Collect(maps.Keys(t.Config))) + inheritedBytes
 	rackBytes := bytesOf(t.Leaders.Racks, t.Leaders.Sites, slices.Collect(maps.Keys(t.Replicas.PerRack)))
+	allowedRackBytes := bytesOf(t.Replicas.Racks) + inheritedBytes
 	brokers := len(t.Leaders.Brokers)
 	for _, pin := range t.Replicas.Pin {
 		brokers += len(pin)
 	}
 	const comparisonsPerUnit = 16
-	keyComparisons := bytesOf(t.IgnoreConfig) * keyBytes
-	rackComparisons := rackBytes * (bytesOf(t.Replicas.Racks) + inheritedBytes)
-	brokerComparisons := brokers * len(t.Replicas.Brokers)
-	return (keyComparisons + rackComparisons + brokerComparisons) / comparisonsPerUnit
+	keyWork := keyBytes * bytesOf(t.IgnoreConfig)
+	rackWork := rackBytes * allowedRackBytes
+	brokerWork := brokers * len(t.Replicas.Brokers)
+	return (keyWork + rackWork + brokerWork) / comparisonsPerUnit
 }

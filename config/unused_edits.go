@@ -22,7 +22,7 @@ import (
 func UnusedEdits(base, head *Loaded) (warnings []diag.Diagnostic) {
 	for _, file := range head.Desired.Files {
 		before, after := base.Text(file), head.Text(file)
-		if before == nil || bytes.Equal(before, after) || !onBlockStart.Match(after) {
+		if before == nil || bytes.Equal(before, after) || !wordOn.Match(after) {
 			continue
 		}
 		oldValuesByHeader := valuesByHeader(file, before)
@@ -49,8 +49,8 @@ func UnusedEdits(base, head *Loaded) (warnings []diag.Diagnostic) {
 	return warnings
 }
 
-// onBlockStart is a quick test that avoids parsing files without an "on" block.
-var onBlockStart = regexp.MustCompile(`\bon\b`)
+// wordOn matches the word "on". A file without that word has no "on" block, and need not be parsed.
+var wordOn = regexp.MustCompile(`\bon\b`)
 
 // overriddenEverywhere returns the values of a block that none of its clusters uses, by path. It returns none
 // if the block does not exist in the chosen cluster.
@@ -63,11 +63,19 @@ func overriddenEverywhere(b *hclsyntax.Block, d *Desired) map[string]hclsyntax.E
 	if !slices.Contains(clusters, d.Cluster.Name) {
 		return nil
 	}
-	delete(values, "config") // This path stands for computed config keys, which cannot be matched with overrides.
+	// A computed map, as in `config = local.x`, has the path "config". Its keys are unknown here, so skip it.
+	delete(values, "config")
+	allClustersOverride := func(path string) bool {
+		for _, cluster := range clusters {
+			if overrides[cluster][path] == nil {
+				return false
+			}
+		}
+		return true
+	}
 	overridden := map[string]hclsyntax.Expression{}
 	for path, value := range values {
-		lacksOverride := func(cluster string) bool { return overrides[cluster][path] == nil }
-		if isUsed := slices.ContainsFunc(clusters, lacksOverride); !isUsed {
+		if allClustersOverride(path) {
 			overridden[path] = value
 		}
 	}

@@ -23,9 +23,13 @@ import (
 // This file reads the variable blocks, and decides their values from defaults, -var, -var-file and the
 // environment.
 //
-// A git commit (Options.Commit) must declare the same in every CI job, whatever flags the job has. So when a commit
-// is loaded, only the cluster block can use a value from -var, -var-file or the environment. With -var env=test,
-// the cluster block sees "test". Other blocks can get only the default: checkInCommit reports their use of var.env.
+// A git commit (Options.Commit) must have the same meaning in every CI job, whatever flags the job has. So when a
+// commit is loaded, only the cluster block can use a value from -var, -var-file or the environment.
+//
+// For example, the variable env has the default "prod", and a job passes -var env=test:
+//   - In the cluster block, var.env is "test".
+//   - In a team's folder, var.env is "prod", and its use causes a warning.
+//   - In any other block, the use of var.env is an error.
 
 // variable is a variable block.
 type variable struct {
@@ -85,7 +89,7 @@ func (l *loader) readVariables() {
 		switch {
 		case !hasValue && l.isForOtherClusters(v):
 			v.unset = true
-		case l.isOutsideOfCommit(v):
+		case l.isOutsideOfCommit(v): // The cluster block sees the input, and other blocks see at most the default.
 			if v.defaultExpr != nil {
 				forOtherBlocks[name] = l.evaluateDefault(v)
 			}
@@ -120,8 +124,10 @@ func (l *loader) isForOtherClusters(v *variable) bool {
 
 // isUsedBy reports whether an expression in a block refers to the variable.
 func (v *variable) isUsedBy(b *hcl.Block) bool {
-	syntax := &hclsyntax.Block{Type: b.Type, Body: b.Body.(*hclsyntax.Body)}
-	return hclfile.UsedNames([]*hclsyntax.Block{syntax}, []string{b.Type}).Has("var", v.name)
+	// UsedNames takes blocks of package hclsyntax, and searches only those of the given kinds.
+	blocks := []*hclsyntax.Block{{Type: b.Type, Body: b.Body.(*hclsyntax.Body)}}
+	kinds := []string{b.Type}
+	return hclfile.UsedNames(blocks, kinds).Has("var", v.name)
 }
 
 // evaluateVariable sets v.value to the variable's input, or else to its default.
@@ -160,20 +166,23 @@ func (l *loader) isOutsideOfCommit(v *variable) bool {
 	return l.options.Commit != nil && !v.sensitive && !usesDefault
 }
 
-// evaluateForClusterBlock sets v.value for a variable whose value is not in the commit. Only the cluster block
-// sees such a value, so it is an error to give a value that no cluster block uses.
+// evaluateForClusterBlock evaluates a variable whose value is not in the commit, if a cluster block needs the value.
+// Otherwise v.value stays unknown.
 func (l *loader) evaluateForClusterBlock(v *variable) {
 	// The value can differ between jobs, so it must not use up the evaluation budget of the commit.
 	restoreBudget := l.budget.SetAside()
 	defer restoreBudget()
 	isUsedByCluster := slices.ContainsFunc(l.blocks["cluster"], v.isUsedBy)
-	canStayUnknown := v.input == nil && l.options.Offline // Nothing connects, so a missing value is no error.
-	switch {
-	case v.input != nil && !isUsedByCluster:
-		l.add(notInCommitError(v, v.at))
-	case isUsedByCluster && !canStayUnknown:
-		l.evaluateVariable(v)
+	if !isUsedByCluster {
+		if v.input != nil {
+			l.add(notInCommitError(v, v.at)) // Only a cluster block could use this input.
+		}
+		return
 	}
+	if v.input == nil && l.options.Offline {
+		return // Nothing connects, so a missing value is no error.
+	}
+	l.evaluateVariable(v)
 }
 
 // notInCommitError returns the error for the use of a variable whose value is not in the commit.
@@ -188,9 +197,11 @@ func notInCommitError(v *variable, at hcl.Range) diag.Diagnostic {
 	return diag.ErrorAt("variable_not_in_repository", summary, detail, at)
 }
 
-// checkInCommit reports whether a block other than cluster can use a variable, and adds a diagnostic if the
-// variable's value is not in the commit. In a team's folder, a variable with a default causes only a warning, and
-// the default is used. With an error, the flags of a job could decide whether the team is Broken.
+// checkInCommit checks a use of a variable outside of the cluster block, and reports whether the use is allowed:
+//   - If no commit is loaded, or the value is in the commit, the use is allowed.
+//   - If an input overrides the default, a team's folder gets the default and a warning. The flags of a job must
+//     not make a team's folder fail.
+//   - Any other use is an error.
 func (l *loader) checkInCommit(v *variable, at hcl.Range) bool {
 	if !l.isOutsideOfCommit(v) {
 		return true
@@ -200,7 +211,8 @@ func (l *loader) checkInCommit(v *variable, at hcl.Range) bool {
 	if fallsBackToDefault {
 		d.Severity = diag.SeverityWarning
 	}
-	l.Set.Add(d) // Unlike l.add, this sets no address, so an error stops the whole folder.
+	// An error here concerns the whole folder. l.add would attribute the error to the current block only.
+	l.Set.Add(d)
 	return fallsBackToDefault
 }
 
@@ -242,7 +254,7 @@ func (l *loader) readVariable(syntax *hcl.Block) *variable {
 		b.fail("invalid_name", "Invalid variable name "+phrase.Quote(v.name),
 			"Use letters, digits, '_' and '-', and begin with a letter.", syntax.LabelRanges[0])
 	}
-	var description string
+	var description string // The description is only checked. ballast does not use it.
 	read(b, "description", &description, asText)
 	read(b, "sensitive", &v.sensitive, asBool)
 	v.defaultExpr = b.expression("default")
@@ -358,8 +370,9 @@ func (l *loader) evaluateInput(v *variable, in *input, defaultValue cty.Value) c
 		l.add(v.invalidInput(in, wanted, err, at))
 		return cty.DynamicVal
 	}
-	converted, cause := convert.Convert(v.withAttributeDefaults(value), wanted)
-	if cause != nil {
+	converted, err := convert.Convert(v.withAttributeDefaults(value), wanted)
+	if err != nil {
+		cause := err
 		if wanted.IsPrimitiveType() {
 			cause = nil // It would only repeat the type, as in "a number is required".
 		}
@@ -388,8 +401,8 @@ func (v *variable) withAttributeDefaults(value cty.Value) cty.Value {
 	return v.attributeDefaults.Apply(value)
 }
 
-// textType returns the type that a value from -var or the environment is converted to. It is the declared
-// type, or else the type of the default, or else string.
+// textType returns the declared type, or else the type of the default, or else string. If that type is primitive,
+// a text from -var or the environment is converted to it. Otherwise the text is parsed as HCL.
 func (v *variable) textType(defaultValue cty.Value) cty.Type {
 	if v.declaredType != cty.DynamicPseudoType {
 		return v.declaredType

@@ -38,8 +38,7 @@ func (l *loader) readIgnoredWarnings() IgnoredWarnings {
 		if !isOldCommit { // An old commit can use the codes of an older ballast, and cannot be edited.
 			checkIgnoredCode(b, code, syntax.LabelRanges[0])
 		}
-		matchesNothing := b.isSet("topics") && len(topics) == 0 // topics = [] means no topic, not "everywhere".
-		if !*b.failed && !matchesNothing {
+		if !*b.failed {
 			ignored[code] = topics
 		}
 	}

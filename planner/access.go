@@ -16,8 +16,8 @@ import (
 // planAccess compares the principal blocks with the ACLs of the snapshot, within p.Scope, and sets p.Access.
 func planAccess(d *config.Desired, s *state.Snapshot, p *plans.Plan, r *diagnostics) {
 	compared := accessInScope(d, s, p.Scope)
-	// Without an authorizer, an absent principal has no ACLs to revoke. Its block must not fail the plan, because
-	// it can still remove quotas.
+	// Without an authorizer, an absent_principal block has no ACLs to revoke. The block must not fail the plan,
+	// because it can still remove quotas.
 	if s.Access != nil && !s.Access.Authorizer {
 		compared = slices.DeleteFunc(compared, func(a *config.Access) bool { return a.IsAbsent && len(a.Declared) == 0 })
 	}
@@ -32,8 +32,9 @@ func planAccess(d *config.Desired, s *state.Snapshot, p *plans.Plan, r *diagnost
 		r.fail(code, "", compared[0].Block.Source, summary, advice)
 		return
 	}
-	// Kafka does not tell ballast its own principal, so there are two guesses. live.Reader has the principals that
-	// ballast's credentials usually map to. If none of them can change ACLs, possiblyOwn adds every principal that can.
+	// Kafka does not tell ballast its own principal, so ballast must guess:
+	//   - live.Reader has the likely principals. No absent_principal block can remove them.
+	//   - possiblyOwn has the likely principals, and can have more. No team can declare them.
 	possiblyOwn := live.OwnPrincipals()
 	for _, a := range compared {
 		address, at := plans.AccessAddress(a.Grantee), a.Block.Source
@@ -62,7 +63,7 @@ func checkLockouts(d *config.Desired, s *state.Snapshot, p *plans.Plan, r *diagn
 	if s.Access == nil || len(p.Access) == 0 {
 		return
 	}
-	hasBlock := map[config.Grantee]bool{}
+	hasBlock := map[config.Grantee]bool{} // The Team of a block in the top folder is "".
 	for _, block := range d.Principals {
 		hasBlock[config.Grantee{Principal: block.Name, Team: block.Folder}] = true
 	}
@@ -73,8 +74,8 @@ func checkLockouts(d *config.Desired, s *state.Snapshot, p *plans.Plan, r *diagn
 		}
 		hasTeamBlock := hasBlock[g]
 		hasTopFolderBlock := hasBlock[config.Grantee{Principal: g.Principal}]
-		// A principal without either block also counts, because the team may just have removed its block.
-		return hasTeamBlock || !hasTopFolderBlock
+		teamMayHaveRemovedBlock := !hasTeamBlock && !hasTopFolderBlock
+		return hasTeamBlock || teamMayHaveRemovedBlock
 	}
 	r.list = append(r.list, plans.Lockouts(p, s, isByTeam)...)
 }
@@ -88,7 +89,7 @@ func undeclaredAccess(d *config.Desired, changes []plans.AccessChange) string {
 		}
 	}
 	grants, revocations := plans.ChangedACLs(changes)
-	// Treat the revoked ACLs as the live ones. Surplus then returns those that the configuration would revoke too.
+	// Ask what the configuration would revoke if the cluster had exactly the ACLs that the changes revoke.
 	var declared, revocable []state.ACL
 	for _, a := range d.Access(revocations) {
 		if !a.Broken {

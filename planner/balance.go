@@ -37,11 +37,11 @@ func shownMeasure(m placement.Measure) plans.Measure {
 
 // balanceCanMove reports whether the balance block can move a topic.
 func balanceCanMove(d *config.Desired, t *topicModel) bool {
-	hasRules := t.want != nil // They come from the topic's block, or are those for undeclared topics.
+	hasRules := t.want != nil // An undeclared topic can have rules too.
 	if d.Balance == nil || !t.planned() || !hasRules || t.isJournal {
 		return false
 	}
-	// The role alone is not enough: a topic outside of the scope can have a block, but never has roleDeclared.
+	// A topic with a block has roleDeclared only inside the scope. d.Topic also finds a block outside of the scope.
 	hasBlock := t.role == roleDeclared || d.Topic(t.name) != nil
 	return hasBlock || d.Unmanaged.Replicas == config.UnmanagedPlace
 }
@@ -158,8 +158,8 @@ func unknownCapacities(c *clusterModel) []state.BrokerID {
 	return c.ids(unknown)
 }
 
-// addObstacles records in the argument shortfall why the balance is paused, or why it leaves brokers
-// beyond the tolerance. Pass the topics in the order in which package placement got them.
+// addObstacles records why the balance is paused, or why it leaves brokers beyond the tolerance. It also records
+// the facts that the advice needs. Pass the topics in the order in which package placement got them.
 func addObstacles(c *clusterModel, topics []*topicModel, result *placement.BalanceReport, shortfall *findings.Balance) {
 	if result == nil {
 		return

@@ -10,8 +10,8 @@ import (
 	"ballast/planner/schedule"
 )
 
-// worthLifting is the factor by which a limit on concurrent moves must slow a plan to count as its bottleneck.
-const worthLifting = 1.5
+// bottleneckFactor is how many times slower a limit on concurrent moves must make a plan to count as its bottleneck.
+const bottleneckFactor = 1.5
 
 // bindingLimit returns the limit that slows a plan's moves the most. Call addTransfers first.
 func bindingLimit(p *plans.Plan, sim *simulation) plans.Limit {
@@ -25,7 +25,7 @@ func bindingLimit(p *plans.Plan, sim *simulation) plans.Limit {
 	}
 	// So far, seconds is the time that the plan needs even if all moves run at once. The limits on concurrent moves
 	// can be the bottleneck only if the simulation takes much longer than that.
-	if sim.Seconds < worthLifting*seconds {
+	if sim.Seconds < bottleneckFactor*seconds {
 		return limit
 	}
 	return cmp.Or(concurrencyLimit(plans.LimitsOf(p.Apply), sim), limit)
@@ -41,7 +41,7 @@ func slowestLink(p *plans.Plan, sim *simulation) (limit plans.Limit, seconds flo
 		}
 	}
 	for i, existingThrottle := range sim.brokers {
-		b := &p.Brokers[i]
+		b := &p.Brokers[i] // p.Brokers and sim.brokers have the same order.
 		consider(rateLimit(p.Apply), max(b.BytesIn, b.BytesOut), p.Apply.BytesPerSecond)
 		if existingThrottle.In > 0 {
 			consider(plans.LimitExistingThrottle, b.BytesIn, existingThrottle.In)
@@ -66,7 +66,7 @@ func rateLimit(a config.Apply) plans.Limit {
 // The limit per broker is not removed, but only made four times as high.
 func concurrencyLimit(l schedule.Limits, sim *simulation) plans.Limit {
 	moves := lists.Map(sim.moves, func(m *move) *schedule.Move { return &m.Move })
-	isMuchShorter := func() bool { return worthLifting*schedule.Simulate(moves, l, sim.brokers).Seconds < sim.Seconds }
+	isMuchShorter := func() bool { return bottleneckFactor*schedule.Simulate(moves, l, sim.brokers).Seconds < sim.Seconds }
 	l.Partitions = math.MaxInt
 	if isMuchShorter() {
 		return plans.LimitBatchPartitions

@@ -10,14 +10,15 @@ import (
 
 // This file works out how failed log dirs and log_dir blocks affect which replicas a broker can keep or get.
 
-// uncordon makes the model look as if the broker's cordon were gone. Apply removes the cordon before it places
-// replicas there.
+// uncordon makes the model look as if the cordon of an earlier drain were gone. Apply removes that cordon before it
+// places replicas on the broker.
 func (b *brokerModel) uncordon() {
 	b.Cordoned = false
 	b.LogDirs = slices.Clone(b.LogDirs) // The snapshot must not change.
-	// Log dirs that were cordoned before the drain stay cordoned. Only the journal has them, and the planner does
-	// not read it. So infer what is certain from cordoned.log.dirs: a drain sets it to "*", unless it already lists
-	// log dirs. Then the drain appends the rest, and "/a" becomes "/a,/b". So the first entry predates the drain.
+	// Log dirs that were cordoned before the drain stay cordoned. The planner does not read the journal, so it
+	// infers them from cordoned.log.dirs:
+	//   - "*": the drain found no list, so no log dir stays cordoned.
+	//   - "/a,/b,/c": the drain appended to a list. Only the first entry, "/a", is certain to be from that list.
 	cordonedPaths := b.Config[state.CordonConfig].Value
 	for i := range b.LogDirs {
 		isFirstOfSeveral := strings.HasPrefix(cordonedPaths, b.LogDirs[i].Path+",")
@@ -26,7 +27,7 @@ func (b *brokerModel) uncordon() {
 }
 
 // closeLogDirs keeps new replicas out of the log dirs that the blocks empty, by treating them
-// as cordoned. It closes the whole broker if such a log dir has failed, or if no other accepts replicas.
+// as cordoned. It closes the whole broker if such a log dir has failed, or if no log dir is left open.
 func (b *brokerModel) closeLogDirs(blocks config.LogDirs) {
 	b.LogDirs = slices.Clone(b.LogDirs) // The snapshot must not change.
 	for _, block := range blocks {
@@ -37,8 +38,8 @@ func (b *brokerModel) closeLogDirs(blocks config.LogDirs) {
 		dir.Cordoned = true
 		b.emptiedDirs = append(b.emptiedDirs, dir.Path)
 		hasOpenDir := slices.ContainsFunc(b.LogDirs, state.LogDir.AcceptsReplicas)
-		// Until it restarts, a broker never copies a partition that it had in a failed log dir. Once those
-		// partitions are rebuilt elsewhere, nothing shows which they were. So no partition is safe to send there.
+		// Until it restarts, a broker refuses to copy the partitions that it had in a failed log dir. After they are
+		// rebuilt elsewhere, the planner cannot identify these partitions. So the broker gets no new replicas at all.
 		if dir.Offline || !hasOpenDir {
 			b.noNewReplicas = true
 		}

@@ -54,14 +54,14 @@ func (b *brokerModel) declare(d *config.Broker) {
 	b.demoted = d.NoLeaders
 	b.promoted = d.Leads && !b.drains
 	b.weight = int64(max(1, d.Weight))
-	// A block with drain = true asks for a cordon. An explicit drain = false (Undrain) asks to remove the cordon.
-	_, supportsCordon := b.Config[state.CordonConfig]
-	cordonDiffers := (d.Drain && !b.Cordoned) || (d.Undrain && b.Cordoned)
-	if supportsCordon && b.Alive && cordonDiffers {
-		b.cordons = &d.Drain
-	}
-	if b.cordons != nil && d.Undrain {
-		b.uncordon()
+	if _, supportsCordon := b.Config[state.CordonConfig]; supportsCordon && b.Alive {
+		switch {
+		case d.Drain && !b.Cordoned:
+			b.cordons = new(true)
+		case d.Undrain && b.Cordoned: // The block has an explicit drain = false.
+			b.cordons = new(false)
+			b.uncordon()
+		}
 	}
 	b.disk = d.Disk
 	b.logDirBlocks = d.LogDirs
@@ -81,8 +81,7 @@ func (b *brokerModel) isFitToLead(p *state.Partition) bool {
 	return b.isAllowedToLead() && b.ReplicaState(p).CanLead()
 }
 
-// isDown reports whether a broker does not run, and keeps its replicas. It is false for a broker that this plan
-// empties.
+// isDown reports whether a broker does not run. A broker that this plan empties does not count.
 func (b *brokerModel) isDown() bool { return !b.Alive && !b.drains }
 
 // isEligibleOnceBack reports whether a broker is down, and can get new replicas once it is back.

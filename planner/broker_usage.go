@@ -9,9 +9,11 @@ import (
 // broker that gets copies, the disk use includes what producers write during the run. Call estimateRun first.
 func addUsage(c *clusterModel, after *state.Snapshot, p *plans.Plan) *state.DiskForecast {
 	live := c.snapshot
+	// Both use the live rates. The argument gives the placement of the replicas.
 	networkBefore, networkAfter := live.NetworkUsage(live), live.NetworkUsage(after)
-	// Moves in flight end with or without the plan. A replay without steps shows the cluster after these moves.
-	withoutPlan := state.NewDiskForecast(live, replayAfterMovesInFlight(live, c.topology).snapshot(), c.declared.DiskOf)
+	// Moves in flight end even without the plan, so the Before column of the disks includes them.
+	afterMovesInFlight := replayAfterMovesInFlight(live, c.topology).snapshot()
+	withoutPlan := state.NewDiskForecast(live, afterMovesInFlight, c.declared.DiskOf)
 	withPlan := state.NewDiskForecast(live, after, c.declared.DiskOf)
 	for i := range p.Brokers {
 		row := &p.Brokers[i]
@@ -24,7 +26,7 @@ func addUsage(c *clusterModel, after *state.Snapshot, p *plans.Plan) *state.Disk
 		usedWithoutPlan := withoutPlan.Broker(row.ID).Planned
 		row.Before.DiskPercent = disk.Percent(usedWithoutPlan)
 		if disk.MovesUnknownSizes {
-			continue
+			continue // The disk use at the peak and after the plan is unknown.
 		}
 		var written int64
 		if row.BytesIn > 0 {

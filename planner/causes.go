@@ -13,9 +13,15 @@ import (
 // change, such as "broker.3". Scopes and merges use causes. A reason names the rule behind a change, such as
 // "rack", for the readers of a plan.
 
-// causesOf returns the value of plans.Assignment.Causes: at most one cause per copy. An assignment without copies
-// counts as one copy. Brokers that replicas must leave come first, and then the balance block. If the topic's own
-// declaration starts moves, the remaining copies belong to the topic, and are not listed.
+// causesOf returns the value of plans.Assignment.Causes. The list has at most one entry per copy, so an address can
+// repeat. An assignment without copies counts as one copy. The causes are, in this order:
+//  1. the brokers that replicas must leave,
+//  2. the demoted brokers, if nothing is copied,
+//  3. the promoted broker,
+//  4. the balance block.
+//
+// If the topic's own declaration can change existing partitions, the remaining copies belong to the topic, and are not
+// listed. An assignment that only cancels a drain's move is an exception: it lists all brokers that the move leaves.
 //
 // For example, [1 2] -> [1 3 4] has two copies. If broker 2 drains and the topic asks for a third replica, the
 // result is only "broker.2".
@@ -33,7 +39,7 @@ func causesOf(c *clusterModel, t *topicModel, a *plans.Assignment) []plans.Addre
 	if a.Copies() == 0 {
 		causes = append(causes, lists.Map(demotedBy(c.topology, t, a), plans.BrokerAddress)...)
 	}
-	if a.EndsDemotion() {
+	if a.EndsDemotion() { // reasonsFor has found a promoted broker, so promotedBy is not nil.
 		causes = append(causes, plans.BrokerAddress(promotedBy(c.topology, t, p, a.After).ID))
 	}
 	maxCauses := max(1, a.Copies())
@@ -45,7 +51,7 @@ func causesOf(c *clusterModel, t *topicModel, a *plans.Assignment) []plans.Addre
 		causes = append(causes, slices.Repeat([]plans.Address{plans.BalanceAddress}, forBalance)...)
 	}
 	if !t.startsMoves() {
-		// The remaining copies cannot belong to the topic's declaration, so each needs a listed cause.
+		// A copy without an entry would count as the topic's, so give every copy an entry.
 		for len(causes) < maxCauses {
 			causes = append(causes, otherCause(c, t, causes))
 		}
@@ -53,19 +59,19 @@ func causesOf(c *clusterModel, t *topicModel, a *plans.Assignment) []plans.Addre
 	return causes[:min(len(causes), maxCauses)]
 }
 
-// demotedBy returns the brokers with leaders = false that lead a partition now, or that must move back in its list.
+// demotedBy returns the brokers with leaders = false that lead a partition now, or that get a later place in its list.
 func demotedBy(topo *topology, t *topicModel, a *plans.Assignment) []state.BrokerID {
 	return lists.Filter(slices.Concat([]state.BrokerID{a.LeaderBefore}, a.Before), func(id state.BrokerID) bool {
 		if !topo.broker(id).demoted {
 			return false
 		}
-		// a.After does not show the demotion of a broker that the move removes. So also check whether the broker
-		// would move back if the partition kept its brokers.
-		reordered := unmovedList(topo, t, &t.live.Partitions[a.Partition])
 		oldPosition := slices.Index(a.Before, id)
-		movesBack := slices.Index(reordered, id) > oldPosition || slices.Index(a.After, id) > oldPosition
+		isLaterIn := func(list []state.BrokerID) bool { return slices.Index(list, id) > oldPosition } // false if absent
+		// A lower replication factor can remove the broker from a.After. The list with all brokers still has it.
+		withAllBrokers := unmovedList(topo, t, &t.live.Partitions[a.Partition])
+		getsLaterPlace := isLaterIn(withAllBrokers) || isLaterIn(a.After)
 		leads := id == a.LeaderBefore || id == topo.firstAlive(a.Before)
-		return leads || movesBack
+		return leads || getsLaterPlace
 	})
 }
 
@@ -75,7 +81,7 @@ func promotedBy(topo *topology, t *topicModel, p *state.Partition, after []state
 	// Either placement promotes the broker, or the partition returns to its pinned order after a demotion.
 	_, byPlacement := slices.BinarySearch(t.promoted, p.ID)
 	getsPinnedList := t.want != nil && slices.Equal(t.want.Replicas.Pin[p.ID], after)
-	// If the topic's rules choose the brokers in this plan, the pin itself is a reason for the new list.
+	// The pinned order counts as a promotion only if this plan does not apply the pin for its own sake.
 	byPin := getsPinnedList && !t.choosesBrokers(p.ID)
 	if !byPlacement && !byPin {
 		return nil
@@ -115,8 +121,9 @@ func causeInFlight(c *clusterModel, t *topicModel, p *state.Partition, ours bool
 	}
 	after := t.after[p.ID]
 	onlyDemotes := state.SameSet(p.Target(), after) && demotionOf(c, t, p, after) != nil
-	if !onlyDemotes && !slices.Equal(p.Target(), after) {
-		return "" // The plan wants another list than the move leads to.
+	planAgreesWithMove := onlyDemotes || slices.Equal(p.Target(), after)
+	if !planAgreesWithMove {
+		return ""
 	}
 	for _, id := range p.Removing {
 		b := c.broker(id)
@@ -144,49 +151,57 @@ func causeInFlight(c *clusterModel, t *topicModel, p *state.Partition, ours bool
 // reasonsFor says why an existing partition gets another replica list, in a fixed order. Placement
 // does not record its reasons, so they are derived from the two lists.
 func reasonsFor(c *clusterModel, t *topicModel, p *state.Partition, before, after []state.BrokerID) []plans.Reason {
-	removed := state.Without(before, after)
-	added := state.Without(after, before)
-	var forced []plans.Reason
-	for _, id := range removed {
-		if reason := reasonToLeave(c, t, p, c.broker(id)); reason != "" {
-			forced = append(forced, reason)
-		}
-	}
-	pinned := t.isPinned(p.ID)
-	balanced, byBalance := t.balanced[p.ID]
-	sameBrokers := len(added)+len(removed) == 0
-	preferredMovesBack := slices.Contains(after, before[0]) && after[0] != before[0]
-	reordered := sameBrokers || preferredMovesBack
-	forBalance := balanced.Copies > 0 || (byBalance && sameBrokers)
-
-	// Infer a reason only if more replicas are replaced than the forced removals and the balance block explain.
-	// A pin explains all of them.
-	replaced := min(len(added), len(removed))
-	explained := len(forced) + balanced.Copies
-	var inferred plans.Reason
-	if !pinned && replaced > explained {
-		inferred = reasonToReplace(c, t, p, before, after)
-	}
-
 	reasons := []plans.Reason{}
 	addIf := func(applies bool, reason plans.Reason) {
 		if applies {
 			reasons = append(reasons, reason)
 		}
 	}
+	removed := state.Without(before, after)
+	added := state.Without(after, before)
+	sameBrokers := len(added)+len(removed) == 0
+	pinned := t.isPinned(p.ID)
+
 	addIf(promotedBy(c.topology, t, p, after) != nil, plans.ReasonPromotion)
 	onlyReordersFollowers := sameBrokers && before[0] == after[0] && p.Leader == after[0]
 	if onlyReordersFollowers && !pinned {
-		return append(reasons, plans.ReasonFailover)
+		return append(reasons, plans.ReasonFailover) // The order of the followers decides who leads after a failure.
 	}
 	addIf(pinned, plans.ReasonPin)
 	addIf(len(before) != len(after), plans.ReasonReplicationFactor)
-	slices.Sort(forced)
-	reasons = append(reasons, slices.Compact(forced)...)
+	forced := reasonsToLeave(c, t, p, removed)
+	reasons = append(reasons, slices.Compact(slices.Sorted(slices.Values(forced)))...)
+
+	// Infer a reason only if more replicas are replaced than the forced removals and the balance block explain.
+	// A pin explains all of them.
+	balanced, isBalanced := t.balanced[p.ID]
+	replaced := min(len(added), len(removed))
+	explained := len(forced) + balanced.Copies
+	var inferred plans.Reason
+	if !pinned && replaced > explained {
+		inferred = reasonToReplace(c, t, p, before, after)
+	}
 	addIf(inferred == plans.ReasonSite, plans.ReasonSite)
 	addIf(inferred == plans.ReasonRack, plans.ReasonRack)
-	addIf(forBalance || inferred == plans.ReasonBalance, plans.ReasonBalance)
-	addIf(inferred == plans.ReasonLeader || (reordered && !pinned), plans.ReasonLeader)
+
+	balanceCopies := balanced.Copies > 0
+	balanceReorders := isBalanced && sameBrokers
+	addIf(inferred == plans.ReasonBalance || balanceCopies || balanceReorders, plans.ReasonBalance)
+
+	preferredBecomesFollower := slices.Contains(after, before[0]) && after[0] != before[0]
+	reordersForLeader := !pinned && (sameBrokers || preferredBecomesFollower)
+	addIf(inferred == plans.ReasonLeader || reordersForLeader, plans.ReasonLeader)
+	return reasons
+}
+
+// reasonsToLeave returns one reason for each removed broker that a declaration forces the partition to leave.
+func reasonsToLeave(c *clusterModel, t *topicModel, p *state.Partition, removed []state.BrokerID) []plans.Reason {
+	var reasons []plans.Reason
+	for _, id := range removed {
+		if reason := reasonToLeave(c, t, p, c.broker(id)); reason != "" {
+			reasons = append(reasons, reason)
+		}
+	}
 	return reasons
 }
 
@@ -206,7 +221,7 @@ func reasonToReplace(c *clusterModel, t *topicModel, p *state.Partition, before,
 	return plans.ReasonBalance
 }
 
-// reasonToLeave returns the declaration that forces a partition's replica off a broker, or "".
+// reasonToLeave returns the reason why a partition's replica must leave a broker, or "".
 func reasonToLeave(c *clusterModel, t *topicModel, p *state.Partition, b *brokerModel) plans.Reason {
 	isDead := func(d config.LogDir) bool { return d.Dead }
 	inDeadLogDir := b.replacesFailed(p) && slices.ContainsFunc(b.logDirBlocks, isDead)

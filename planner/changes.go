@@ -33,7 +33,8 @@ func planChanges(c *clusterModel, topics []*topicModel) []plans.Change {
 		if change == nil {
 			continue
 		}
-		if declaredAt := t.source(""); declaredAt.File != "" || t.role == roleAbsent {
+		declaredAt := t.source("")
+		if isDeclared := declaredAt.File != "" || t.role == roleAbsent; isDeclared {
 			change.Source = &declaredAt
 		}
 		change.Hosted = c.config.Cluster.Hosted
@@ -138,10 +139,9 @@ func newAssignment(
 	a.LeaderBefore, a.LeaderAfter = p.Leader, c.firstAlive(after)
 	a.Interim = demotionOf(c, t, p, after)
 	markReplacement(c, t, p, &a)
+	replacesRunningMove := a.Origin != nil || a.Retargets // markReplacement sets these for a cancel or a retarget.
 	demotesDuringMove := p.InFlight() && a.Interim != nil
 	reordersRunningMove := demotesDuringMove && state.SameSet(before, after)
-	cancelsRunningMove := a.Origin != nil
-	replacesRunningMove := cancelsRunningMove || a.Retargets
 	if replacesRunningMove || reordersRunningMove {
 		a.Reasons = []plans.Reason{plans.ReasonTakeover}
 	} else if p.InFlight() {
@@ -152,7 +152,8 @@ func newAssignment(
 		return a, demotesDuringMove || needsElection(c.topology, t, p)
 	}
 	if a.OnlyCancels() && a.Copies() > 0 {
-		// Cancelling the move [1 2] -> [1 3] counts broker 2 as a copy. But it still has its data, so no bytes move.
+		// A cancel copies no data. For example, if the running move [1 2] -> [1 3] is cancelled, Before is [1 3] and
+		// After is [1 2]. Broker 2 looks like a new replica, but it still has its data.
 		a.Bytes = new(int64(0))
 		return a, true
 	}
@@ -163,8 +164,8 @@ func newAssignment(
 	return a, true
 }
 
-// brokerChanges returns the brokers whose cordon changes. Once the steps are verified, the plan gets the full
-// table of brokers instead of this list.
+// brokerChanges returns the brokers whose cordon changes. The result is the first value of Plan.Brokers. The planner
+// later replaces it with the result of brokerTable.
 func brokerChanges(topo *topology) (out []plans.Broker) {
 	for i := range topo.brokers {
 		if b := &topo.brokers[i]; b.cordons != nil {
@@ -213,8 +214,8 @@ func declaredPlacementRules(d *config.Desired, want *config.Topic) map[string]st
 	return rules
 }
 
-// markDataLoss records in each config change which records Kafka deletes because of it. The order of steps, the
-// views, the policies and apply's check for consent all rely on this record.
+// markDataLoss marks each config change that makes Kafka delete data. The order of steps, the views, the policies
+// and apply's check for consent all rely on these marks.
 func markDataLoss(c *clusterModel, t *topicModel) {
 	if t.change.Action != plans.Update {
 		return
@@ -224,7 +225,7 @@ func markDataLoss(c *clusterModel, t *topicModel) {
 		configChange := &t.change.Config[i]
 		configChange.SetLoss(transition.Loss(configChange.Name))
 		// An inherited value is the default of whichever broker answered. If the brokers' defaults differ, the old
-		// value is unknown, and the plan must say so when it asks for consent.
+		// value is unknown. Clear it, so that the plan does not show a wrong value when it asks for consent.
 		if _, known := transition.Before(configChange.Name); !known && configChange.LosesData() {
 			configChange.Before = nil
 		}

@@ -78,6 +78,8 @@ const (
 
 // whyIneligible returns why a topic cannot get new replicas on a broker, or the constant usable if it can.
 func (c *clusterModel) whyIneligible(want *config.Topic, b *brokerModel) ineligibility {
+	isClosedByLogDir := b.noNewReplicas && len(b.emptiedDirs) > 0
+	drainsOutsideScope := b.noNewReplicas && !isClosedByLogDir
 	switch {
 	case b.Unregistered:
 		return notRegistered
@@ -85,9 +87,9 @@ func (c *clusterModel) whyIneligible(want *config.Topic, b *brokerModel) ineligi
 		return dead
 	case !b.Alive:
 		return down
-	case b.noNewReplicas && len(b.emptiedDirs) > 0:
+	case isClosedByLogDir:
 		return closedByLogDir
-	case b.drains || b.noNewReplicas: // Without emptied log dirs, noNewReplicas means a drain outside of the scope.
+	case b.drains || drainsOutsideScope:
 		return draining
 	case b.Cordoned:
 		return cordoned
@@ -103,7 +105,7 @@ func (c *clusterModel) eligible(want *config.Topic) []int16 {
 }
 
 // declaredFactor returns the replication factor in a topic's declaration, or 0. It does so even if the factor is
-// outside of the scope, in which case t.want lacks it.
+// outside of the scope, in which case t.want lacks it. t.want must not be nil.
 func (c *clusterModel) declaredFactor(t *topicModel) int {
 	return cmp.Or(c.declared.Topic(t.name), t.want).ReplicationFactor
 }

@@ -14,13 +14,13 @@ import (
 // that it inherits from the brokers. A nil map of configs stands for configs that are unreadable.
 type configResolver struct {
 	inheritance *state.Inheritance
-	// fixed are the configs that the cluster does not allow to be reset.
-	fixed []string
+	// notResettable lists the configs that the cluster does not allow to be reset.
+	notResettable []string
 }
 
 // newConfigResolver returns a resolver with the defaults that a snapshot shows.
 func newConfigResolver(s *state.Snapshot) configResolver {
-	return configResolver{inheritance: state.NewInheritance(s), fixed: s.NotOffered.ConfigResets}
+	return configResolver{inheritance: state.NewInheritance(s), notResettable: s.NotOffered.ConfigResets}
 }
 
 // value returns the effective value of a key, or false if it is unknown.
@@ -52,7 +52,10 @@ func (r configResolver) minISR(configs map[string]state.ConfigValue) int {
 }
 
 // declaredMinISR returns the min.insync.replicas that a topic has once its configs are as declared.
-func (r configResolver) declaredMinISR(t *topicModel) int { return r.minISR(r.after(t, r.changes(t))) }
+func (r configResolver) declaredMinISR(t *topicModel) int {
+	declared := r.after(t, r.changes(t))
+	return r.minISR(declared)
+}
 
 // changes returns the changes of a topic's overrides, sorted by name. A topic block declares all overrides of its
 // topic. So an override that the block lacks is reset, unless it is ignored or belongs to another tool.
@@ -76,6 +79,7 @@ func (r configResolver) overridesToSet(t *topicModel) (out []plans.ConfigChange)
 			set.Before = &now.Value
 			set.BeforeSource = now.Source
 		} else if t.live == nil {
+			// A new topic has no Before. Compare the declared value with the value that the topic would inherit.
 			now, known = r.inheritance.Inherited(key)
 		}
 		same := known && topicconfig.SameValue(key, now.Value, value)
@@ -96,7 +100,7 @@ func (r configResolver) overridesToReset(t *topicModel) (out []plans.ConfigChang
 		if isDeclared || !t.changesConfig(key) || now.Source != state.SourceTopic {
 			continue
 		}
-		if topicconfig.IsForeignKey(key, t.ignoredKeys()) || slices.Contains(r.fixed, key) {
+		if topicconfig.IsForeignKey(key, t.ignoredKeys()) || slices.Contains(r.notResettable, key) {
 			continue
 		}
 		reset := plans.ConfigChange{

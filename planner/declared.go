@@ -86,8 +86,8 @@ func snapshotBefore(p *plans.Plan) *state.Snapshot {
 	return s
 }
 
-// undeclaredChange says what a change does that the configuration does not ask for, or returns "". The caller
-// appends the topic to these words.
+// undeclaredChange says what a change does that the configuration does not ask for, or returns "". The result is
+// the start of a phrase that ends with the topic: "adds partitions to" becomes `adds partitions to topic "a"`.
 func undeclaredChange(c *clusterModel, t *topicModel, change *plans.Change) string {
 	changesPartitions := change.Partitions != nil || len(change.Assignments) > 0
 	if changesPartitions && change.Hosted != c.config.Cluster.Hosted {
@@ -129,8 +129,9 @@ func undeclaredChange(c *clusterModel, t *topicModel, change *plans.Change) stri
 		what := undeclaredMove(c, t, change.Action, &a)
 		if a.Origin != nil {
 			// Apply cancels the running move Origin -> Before. So the move Origin -> After must be allowed, too.
-			a.Before = a.Origin
-			what = cmp.Or(what, undeclaredMove(c, t, change.Action, &a))
+			fromOrigin := a
+			fromOrigin.Before = a.Origin
+			what = cmp.Or(what, undeclaredMove(c, t, change.Action, &fromOrigin))
 		}
 		if what != "" {
 			return what
@@ -147,29 +148,32 @@ func allowsDeletion(block *config.AbsentTopic, change *plans.Change) bool {
 	return isWithinLimit && !addsRemote && !addsUnknownSize
 }
 
-// undeclaredMove says what a change of a partition does that the topic's rules do not allow.
+// undeclaredMove says what a change of a partition does that the topic's rules do not allow, or returns "".
+// The result is the start of a phrase, as in undeclaredChange.
 func undeclaredMove(c *clusterModel, t *topicModel, action plans.Action, a *plans.Assignment) string {
 	added := state.Without(a.After, a.Before)
 	removed := state.Without(a.Before, a.After)
 	if len(added)+len(removed) == 0 {
 		return "" // Only the leader changes.
 	}
-	switch {
-	case t.want == nil:
-		if !allowsMoveWithoutRules(c, t, a, added, removed) {
-			return "moves replicas of"
-		}
-	case t.isPinned(a.Partition): // A pin replaces all other rules.
+	if t.isPinned(a.Partition) { // A pin replaces all other rules.
 		if !state.SameSet(t.want.Replicas.Pin[a.Partition], a.After) {
 			return "does not follow the pins of"
 		}
 		return ""
-	case len(a.After) != len(a.Before) && len(a.After) != t.want.ReplicationFactor:
-		// An added partition must have as many replicas as partition 0, whatever the declared factor is.
-		isAddedPartition := len(a.Before) == 0 && action == plans.Update
-		if !isAddedPartition {
-			return "changes the number of replicas of"
+	}
+	if t.want == nil {
+		if !allowsMoveWithoutRules(c, t, a, added, removed) {
+			return "moves replicas of"
 		}
+		return undeclaredBrokerUse(c, t, a, added)
+	}
+	getsUndeclaredFactor := len(a.After) != len(a.Before) && len(a.After) != t.want.ReplicationFactor
+	// An added partition is exempt. Kafka requires it to have as many replicas as the existing partitions,
+	// whatever the declared factor is.
+	isAddedPartition := len(a.Before) == 0 && action == plans.Update
+	if getsUndeclaredFactor && !isAddedPartition {
+		return "changes the number of replicas of"
 	}
 	return undeclaredBrokerUse(c, t, a, added)
 }
@@ -182,13 +186,15 @@ func allowsMoveWithoutRules(c *clusterModel, t *topicModel, a *plans.Assignment,
 		return c.broker(id).drains || emptiesLogDir
 	}
 	hasUndrain := func(id state.BrokerID) bool { return c.config.DeclaredBroker(id).Undrain }
-	endsDrain := a.OnlyCancels() && lists.All(added, hasUndrain)
-	hasCause := slices.ContainsFunc(removed, isBeingEmptied) || endsDrain
+	// After drain = false, a plan can cancel a running move. The replicas then return to the broker.
+	cancelsDrainMove := a.OnlyCancels() && lists.All(added, hasUndrain)
+	hasCause := slices.ContainsFunc(removed, isBeingEmptied) || cancelsDrainMove
 	canMove := slices.Contains([]topicRole{roleLeavesDraining, roleLeavesDead, roleAbsent, roleBroken}, t.role)
 	return canMove && hasCause && len(added) == len(removed)
 }
 
 // undeclaredBrokerUse names an added broker that is not eligible or whose rack gets too many replicas, or returns "".
+// The result is the start of a phrase, as in undeclaredChange.
 func undeclaredBrokerUse(c *clusterModel, t *topicModel, a *plans.Assignment, added []state.BrokerID) string {
 	for _, id := range added {
 		if b := c.broker(id); b.Unregistered || b.drains || !c.allows(t.want, b) {
@@ -218,15 +224,20 @@ func declaredRackBounds(c *clusterModel, want *config.Topic) []placement.Bound {
 		rules.RackSpread, _ = rackRule(c, want)
 		rules.PerRack = perRack(c.topology, want)
 	}
-	// An even spread must not limit any rack here. Bounds exempts a rack without eligible brokers from that spread, so
-	// pretend that no rack has any. The only limit left is the number of replicas, so pass the highest possible one.
-	const unlimitedReplicas = maxBrokers
-	noEligibleBrokers := make([]int16, c.domains.Len())
-	bounds := rules.Bounds(c.domains, unlimitedReplicas, noEligibleBrokers)
-	if rules.RackSpread == placement.SpreadDistinct {
+	const unlimited = maxBrokers // No partition can have more replicas.
+	switch rules.RackSpread {
+	case placement.SpreadPerRack:
+		return rules.Bounds(c.domains, unlimited, nil) // The bounds of per_rack do not depend on the brokers.
+	case placement.SpreadDistinct:
+		bounds := c.domains.Unbounded(unlimited)
+		for rack := range c.domains.NoRack() { // The domains below NoRack are the real racks.
+			bounds[rack].Max = 1
+		}
 		bounds[c.domains.NoRack()].Max = 1 // All brokers without a rack count as one rack.
+		return bounds
+	default:
+		return c.domains.Unbounded(unlimited)
 	}
-	return bounds
 }
 
 // asksFor reports whether the topic's declaration asks for the config change k.

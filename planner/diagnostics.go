@@ -60,8 +60,8 @@ func newDiagnostic(
 	return d
 }
 
-// supersedes reports whether a warning of package config about an unknown config key is redundant. It is
-// redundant if the planner, which knows the brokers' keys, has its own diagnostic for the same line.
+// supersedes reports whether r has a diagnostic that replaces a warning of package config about a config key.
+// The planner knows which keys the brokers support, so its diagnostic for the same line is more exact.
 func (r *diagnostics) supersedes(warning *diag.Diagnostic) bool {
 	isAboutKey := warning.Code == "unknown_config_key" || warning.Code == "vendor_config_key"
 	return isAboutKey && slices.ContainsFunc(r.list, func(d diag.Diagnostic) bool {

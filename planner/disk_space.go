@@ -15,7 +15,7 @@ import (
 // new replicas, and closed otherwise.
 
 // placementDisk returns the disk space of a broker for package placement, or nil if it is unknown. The
-// layout is nil if the broker has only one log dir.
+// layout is nil if the broker has only one log dir. Otherwise placementDisk changes the layout, by calling Place.
 func placementDisk(c *clusterModel, b *brokerModel, use diskUse, l *layout) *placement.Disk {
 	space := spaceOf(c, b)
 	free, known := space.freeAfterArrivals(use)
@@ -23,19 +23,20 @@ func placementDisk(c *clusterModel, b *brokerModel, use diskUse, l *layout) *pla
 		return nil
 	}
 	if space.capacity > 0 {
+		// The broker may report more free space than the sizes of its replicas leave. Use the lower figure.
 		free = min(free, space.capacity-use.total)
 	}
 	disk := &placement.Disk{Capacity: space.capacity, Free: free, Released: use.leaving}
 	if l != nil {
 		l.Place() // The replicas of draining log dirs get their space first.
-		disk.LogDirs = lists.Map(l.OpenDirs(), (*logdirs.Dir).FreeAtEnd)
+		disk.LogDirs = lists.Map(l.OpenDirs(), (*logdirs.Dir).FreeForCopies)
 		disk.LogDirCapacities = lists.Map(l.OpenDirs(), func(d *logdirs.Dir) int64 { return d.Total })
 	}
 	disk.Cordoned = b.cordonedCapacity()
 	if c.config.Balance.Uses(config.ByDisk) {
 		disk.NeededSoon = spaceNeededSoon(c, b.ID)
 	}
-	if deletesBeforeCopies := c.config.Apply.ReclaimFirst; deletesBeforeCopies {
+	if c.config.Apply.ReclaimFirst { // Topics are deleted before the copies start.
 		disk.Free += use.deleted
 	} else {
 		disk.Released += use.deleted
@@ -45,8 +46,8 @@ func placementDisk(c *clusterModel, b *brokerModel, use diskUse, l *layout) *pla
 }
 
 // placementLogDirs returns the log dir of each replica of an existing partition, on brokers with several log dirs.
-// Dir is -1 if copies cannot count on the space that the replica would free. That is so if its log dir is closed or
-// unknown, or if ballast cannot choose log dirs.
+// Dir is -1 if the log dir is closed or unknown, or if ballast cannot choose log dirs. Moving such a replica away
+// makes no room for other replicas.
 func placementLogDirs(c *clusterModel, p *state.Partition) (out []placement.ReplicaDir) {
 	for _, id := range p.Target() {
 		b := c.broker(id)
@@ -54,7 +55,8 @@ func placementLogDirs(c *clusterModel, p *state.Partition) (out []placement.Repl
 			continue
 		}
 		replica := placement.ReplicaDir{Broker: b.index, Dir: -1}
-		path := cmp.Or(p.Future[id].Path, p.LogDirs.On(id)) // A move between log dirs counts as ended.
+		// If the replica is moving between log dirs, use its destination.
+		path := cmp.Or(p.Future[id].Path, p.LogDirs.On(id))
 		// Placement numbers only the log dirs that accept replicas.
 		var openIndex int16
 		for _, dir := range b.LogDirs {
@@ -71,36 +73,50 @@ func placementLogDirs(c *clusterModel, p *state.Partition) (out []placement.Repl
 	return out
 }
 
-// reserveUnlocated reserves the space for data that the broker must still fetch, but whose log dir or size it does
-// not report. Each log dir takes a part, in proportion to its free space. If ballast cannot choose log dirs, each is
-// instead left with an equal part of the broker's free space.
+// reserveUnlocated sets Reserved for each open log dir, so that the free space of the log dirs agrees with that of the
+// whole broker. The two can differ, because the broker may have to fetch data whose log dir or size is unknown.
 func (l *layout) reserveUnlocated(space brokerSpace) {
 	freeOnBroker, known := space.freeAfterArrivals(l.use)
 	if !known {
 		return
 	}
-	open := l.OpenDirs()
 	if l.Fixed {
-		for _, d := range open {
-			d.Reserved = d.FreeAtEnd() - freeOnBroker/int64(len(open))
-		}
+		l.reserveToEqualize(freeOnBroker)
 		return
 	}
-	// freeOnBroker accounts for all data. freeInDirs accounts only for data whose log dir is known.
-	var freeInDirs, totalWeight int64
-	weightOf := func(d *logdirs.Dir) int64 { return max(1, d.FreeAtStart()) }
-	for _, d := range open {
+	var freeInDirs int64 // This accounts only for the data whose log dir is known.
+	for _, d := range l.OpenDirs() {
 		freeInDirs += d.Total - l.before(d).used - l.before(d).leftToCopy
-		totalWeight += weightOf(d)
 	}
-	unlocated := freeInDirs - freeOnBroker
-	// A negative amount gives the log dirs extra space. Trust that only if the broker reports its free space.
-	if unlocated <= 0 && !space.free.Known {
-		return
+	// The excess can be negative, for example if freeAfterArrivals has found a part of a copy already on the disk.
+	// Reserving a negative amount adds free space. That is safe only if the broker has reported its free space.
+	excess := freeInDirs - freeOnBroker
+	if excess > 0 || space.free.Known {
+		l.reserveInProportion(excess)
+	}
+}
+
+// reserveToEqualize leaves each open log dir with an equal share of the broker's free space. It is for brokers on
+// which ballast cannot choose log dirs. Nothing must be reserved yet.
+func (l *layout) reserveToEqualize(freeOnBroker int64) {
+	open := l.OpenDirs()
+	for _, d := range open {
+		equalShare := freeOnBroker / int64(len(open))
+		d.Reserved = d.FreeForCopies() - equalShare // From now on, FreeForCopies returns equalShare.
+	}
+}
+
+// reserveInProportion divides the bytes to reserve among the open log dirs, in proportion to their free space.
+func (l *layout) reserveInProportion(bytes int64) {
+	open := l.OpenDirs()
+	weightOf := func(d *logdirs.Dir) int64 { return max(1, d.FreeAtStart()) }
+	var totalWeight int64
+	for _, d := range open {
+		totalWeight += weightOf(d)
 	}
 	for _, d := range open {
 		share := float64(weightOf(d)) / float64(totalWeight)
-		d.Reserved = int64(share * float64(unlocated))
+		d.Reserved = int64(share * float64(bytes))
 	}
 }
 
@@ -110,7 +126,7 @@ func (l *layout) freeAtStart() (free int64) {
 		return -1
 	}
 	for _, d := range l.OpenDirs() {
-		if isSizeUnknown := d.Total == 0; isSizeUnknown {
+		if d.Total == 0 { // The capacity is unknown.
 			return -1
 		}
 		free += d.FreeAtStart()
@@ -160,24 +176,23 @@ func sumOfLogDirs(c *clusterModel, b *brokerModel, size func(state.LogDir) state
 // freeAfterArrivals returns the free bytes once the copies in flight are complete and all replicas are in sync.
 // The result is negative if they do not fit. Bytes that have already arrived are not subtracted again.
 func (s brokerSpace) freeAfterArrivals(use diskUse) (free int64, known bool) {
+	freeByReplicaSizes := s.capacity - use.total
 	if !s.free.Known {
-		return s.capacity - use.total, s.capacity > 0
+		return freeByReplicaSizes, s.capacity > 0
 	}
-	free = s.free.Bytes - use.arriving - s.toRefill(use)
-	// Correct for copies that report no progress. They were subtracted in full, so a part that is already on the disk
-	// counts twice. For example, if 4 GB of a 10 GB copy have arrived, free is 4 GB below what the replica sizes
-	// predict. Add that gap back. The copy cannot explain a gap above 10 GB, so then free stays as it is.
-	expectedFree := s.capacity - use.total
-	unexplained := expectedFree - free
-	mayHaveArrived := 0 < unexplained && unexplained <= use.arrivingUnreported
-	if s.capacity > 0 && mayHaveArrived {
-		free += unexplained
+	freeByReport := s.free.Bytes - use.arriving - s.toRefill(use)
+	// A copy that reports no progress can make freeByReport too low. Say that 4 GB of a 10 GB copy have arrived. The
+	// broker's report already lacks these 4 GB, and use.arriving still has all 10 GB. So 4 GB are subtracted twice.
+	gap := freeByReplicaSizes - freeByReport
+	copiesExplainGap := 0 < gap && gap <= use.arrivingUnreported
+	if s.capacity > 0 && copiesExplainGap {
+		return freeByReplicaSizes, true
 	}
-	return free, true
+	return freeByReport, true
 }
 
-// toRefill returns the bytes that the replicas which are out of sync must still fetch. Some of them may report no
-// size. If the disk holds less than expected, those replicas are assumed to lack the difference.
+// toRefill returns the bytes that the out-of-sync replicas must still fetch. For replicas that report no size, it
+// makes an estimate: if the disk holds 5 GB less than expected, they lack 5 GB, but at most their full size.
 func (s brokerSpace) toRefill(use diskUse) int64 {
 	if !s.free.Known || s.capacity == 0 {
 		return use.behind
@@ -241,7 +256,7 @@ func (u *diskUse) add(p *state.Partition, b *state.Broker, deleted bool) {
 		u.behindUnreported += p.Size.Bytes
 	default: // LeftToCopy is 0 for a replica that is in sync.
 		u.arriving += p.LeftToCopy(b.ID)
-		if copied == 0 {
+		if copied == 0 { // The copy reports either no size or 0 bytes.
 			u.arrivingUnreported += p.LeftToCopy(b.ID)
 		}
 	}

@@ -1,7 +1,7 @@
 // Package planner compares a configuration with a snapshot of a cluster and makes a
 // plan. It has no clock, no randomness and no I/O: the same input gives the same plan.
 //
-// Read make.go first. It calls these stages in order.
+// Read make.go first. It calls these stages, roughly in this order.
 //
 //	scope.go        what the plan covers
 //	topic_model.go  what the plan can do with each topic; cluster_model.go and topology.go have the brokers
@@ -9,8 +9,8 @@
 //	place.go        the brokers of each partition; package placement decides, with input from
 //	                placement_input.go, kept_racks.go, balance.go and disk_space.go
 //	access.go       which ACLs are granted and revoked; values.go does the same for quotas and broker defaults
-//	changes.go      how each topic changes (leaders.go, causes.go); takeover.go replaces ballast's running
-//	                moves, and hands over the leaders of demoted brokers before the copies end
+//	changes.go      how each topic changes (leaders.go, causes.go)
+//	takeover.go     which of ballast's running moves are replaced, and which leaders leave demoted brokers at once
 //	log_dirs.go     which log dir of a broker holds each replica; package logdirs decides
 //	hosted.go       replaces the stages about brokers if the cluster places replicas itself
 //	unmet.go        what is still not true after the plan; unmovable.go plans again if a topic cannot move
@@ -26,7 +26,7 @@
 //
 //	eligible  a broker is eligible for a topic if the broker can get new replicas of that topic
 //	scope     the part of the configuration that a plan can act on; -target limits the scope to some
-//	          addresses or settings, and a merge limits it to single keys
+//	          addresses or settings; a merged pull request limits it to single keys, such as one config of a topic
 //	list      the ordered replicas of a partition, such as [1 2 3]; the first is the preferred leader
 //	pin       a list that the configuration declares for one partition
 //	move      the reassignment of a partition; a move is in flight if Kafka has already started it

@@ -87,8 +87,9 @@ func scheduledMoves(c *clusterModel, topics []*topicModel) []*move {
 func movesOf(c *clusterModel, t *topicModel) []move {
 	out := make([]move, 0, len(t.assignments()))
 	isAwaited := t.change != nil && t.change.AwaitsMoves(c.config.Apply)
-	for i := range t.assignments() {
-		a := &t.change.Assignments[i]
+	assignments := t.assignments()
+	for i := range assignments {
+		a := &assignments[i]
 		isNewPartition := len(a.Before) == 0
 		if !isNewPartition && !slices.Equal(a.Before, a.After) {
 			out = appendStages(out, c, t, a)
@@ -115,20 +116,14 @@ func newMove(c *clusterModel, t *topicModel, a *plans.Assignment) move {
 	}
 	// To and From are parts of one buffer, which saves an allocation per move.
 	buffer := make([]int32, 0, max(len(a.Before), len(a.After)))
-	indexesWithout := func(list, other []state.BrokerID) []int32 {
-		start := len(buffer)
-		for _, id := range list {
-			if !slices.Contains(other, id) {
-				buffer = append(buffer, int32(topo.broker(id).index))
-			}
-		}
-		return slices.Clip(buffer[start:])
-	}
-	m.To = indexesWithout(a.After, startsFrom)
-	m.From = indexesWithout(startsFrom, a.After)
+	buffer = appendIndexesWithout(buffer, topo, a.After, startsFrom)
+	added := len(buffer)
+	buffer = appendIndexesWithout(buffer, topo, startsFrom, a.After)
+	m.To, m.From = slices.Clip(buffer[:added]), slices.Clip(buffer[added:])
 	m.Need = needOf(c, t, p, topo.countOnline(p, startsFrom), topo.countOnline(p, a.After))
-	// The move need not restore writes if the plan does so first, by lowering the min ISR.
-	m.Unwritable = m.Unwritable && !c.snapshot.Writable(p, minISRDuringMoves(c, t))
+	if m.Need.Unwritable && c.snapshot.Writable(p, minISRDuringMoves(c, t)) {
+		m.Need.Unwritable = false // The plan restores writes before the move, by lowering the min ISR.
+	}
 	if p.Size.Known {
 		m.Bytes = p.CopySize().Bytes
 		m.Skipped = p.Size.Bytes - m.Bytes
@@ -137,6 +132,16 @@ func newMove(c *clusterModel, t *topicModel, a *plans.Assignment) move {
 		m.Source = int32(topo.broker(leader).index)
 	}
 	return move{Move: m, topic: t, assignment: a}
+}
+
+// appendIndexesWithout appends the indexes of the brokers that are in list, but not in other.
+func appendIndexesWithout(indexes []int32, topo *topology, list, other []state.BrokerID) []int32 {
+	for _, id := range list {
+		if !slices.Contains(other, id) {
+			indexes = append(indexes, int32(topo.broker(id).index))
+		}
+	}
+	return indexes
 }
 
 // addExistingThrottles limits the speed of brokers that have a throttle which apply does not
@@ -248,7 +253,7 @@ func crossRackBytes(table []plans.Broker, sim *simulation) (bytes int64) {
 	return bytes
 }
 
-// addRepairTimes adds to an estimate when writes work again, and when all lost replicas are rebuilt.
+// addRepairTimes estimates the time until writes work again, and the time until all lost replicas are rebuilt.
 func addRepairTimes(e *plans.Estimate, sim *simulation) {
 	for i, m := range sim.moves {
 		ended := int64(math.Ceil(sim.Ended[i]))
@@ -277,8 +282,10 @@ func slowStartSeconds(p *plans.Plan, sim *simulation) float64 {
 	if !adaptsRate || !slices.ContainsFunc(sim.moves, isWritten) {
 		return 0
 	}
-	// Copies that take under a second at the full rate end before the ramp does, so only that part of it counts.
-	return measuringSeconds + min(rampSeconds, rampSeconds*sim.Seconds)
+	// Short copies end during the ramp. For example, copies that take 0.5 seconds at the full rate need half of it.
+	const copiedDuringRamp = 1 // The unit is seconds at the full rate.
+	shareOfRamp := min(1, sim.Seconds/copiedDuringRamp)
+	return measuringSeconds + rampSeconds*shareOfRamp
 }
 
 // slowCopies returns the partitions whose copies may never catch up with their producers. The argument is
@@ -292,8 +299,11 @@ func (sim *simulation) slowCopies(throttle int64) (slow []state.TopicPartition) 
 	return slow
 }
 
-// mayNeverCatchUp reports whether producers write too fast for the copies of a move. Apply raises its own throttle
-// by the producers' rate, but it does not raise an existing throttle that it leaves in place.
+// mayNeverCatchUp reports whether producers write too fast for the copies of a move. It checks:
+//
+//   - an existing throttle of the sender, which must exceed the producers' rate
+//   - apply's own throttle, if it has one, which must reach schedule.NeededThrottle
+//   - otherwise the rate of each receiver, which must exceed the producers' rate
 func (sim *simulation) mayNeverCatchUp(m *move, throttle int64) bool {
 	isTooLow := func(rate int64) bool { return rate > 0 && rate <= m.WriteRate }
 	if m.Source != schedule.None && isTooLow(sim.brokers[m.Source].Out) {
@@ -303,7 +313,7 @@ func (sim *simulation) mayNeverCatchUp(m *move, throttle int64) bool {
 		return throttle < schedule.NeededThrottle(m.WriteRate)
 	}
 	receivesTooSlowly := func(b int32) bool {
-		// Unthrottled is a finite rate, since disks and the network limit a broker too.
+		// A broker without a throttle is assumed to copy at the rate schedule.Unthrottled.
 		return isTooLow(cmp.Or(sim.brokers[b].In, schedule.Unthrottled))
 	}
 	return slices.ContainsFunc(m.To, receivesTooSlowly)

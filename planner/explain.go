@@ -79,10 +79,12 @@ func Explain(d *config.Desired, s *state.Snapshot, o Options, name string, parti
 	if a.refusal != nil {
 		return nil, fmt.Errorf("nothing can be planned, so there is nothing to explain: %s", a.refusal.Summary)
 	}
-	t := &topicModel{} // An unknown topic matches none of the cases below.
-	if i := slices.IndexFunc(a.topics, func(t *topicModel) bool { return t.name == name }); i >= 0 {
-		t = a.topics[i]
+	const noSuchPartition = "partition %s-%d exists neither in the cluster nor in the configuration"
+	i := slices.IndexFunc(a.topics, func(t *topicModel) bool { return t.name == name })
+	if i < 0 {
+		return nil, fmt.Errorf(noSuchPartition, name, partition)
 	}
+	t := a.topics[i]
 	if earlierError, isUnmovable := a.unmovable[name]; isUnmovable {
 		t.errors = append(t.errors, earlierError) // The final attempt has not tried to move the topic.
 	}
@@ -103,7 +105,7 @@ func Explain(d *config.Desired, s *state.Snapshot, o Options, name string, parti
 	case t.outOfScope:
 		return nil, fmt.Errorf("topic %q is outside of the scope: add -target %s", name, plans.TopicAddress(name))
 	}
-	return nil, fmt.Errorf("partition %s-%d exists neither in the cluster nor in the configuration", name, partition)
+	return nil, fmt.Errorf(noSuchPartition, name, partition)
 }
 
 func explainPartition(c *clusterModel, topics []*topicModel, t *topicModel, partition int32) *Explanation {
@@ -128,10 +130,13 @@ func explainPartition(c *clusterModel, topics []*topicModel, t *topicModel, part
 			e.Reasons = a.Reasons
 		}
 	}
-	loadIfMoved := replicaCountsIfMoved(topics, t)
+	var loadIfMoved loadDescriber
+	// A change for failover only reorders followers, so it serves no measure.
 	if balanced, ok := t.balanced[partition]; ok && !balanced.Failover {
 		e.Serves = shownMeasure(balanced.Serves)
 		loadIfMoved = measureIfMoved(c, topics, t, partition)
+	} else {
+		loadIfMoved = replicaCountsIfMoved(topics, t)
 	}
 	// A contender is an allowed broker that needs no extra copy. Only its disk or its load can speak against it.
 	whyNotChosen := func(contender Alternative, chosen state.BrokerID) string {
@@ -238,7 +243,7 @@ func domainRules(topo *topology, t *topicModel, p *placement.Partition) (rules [
 	}
 	for d := range topo.namedDomains {
 		b := bounds[d.index]
-		isUnbounded := b == placement.Bound{Max: p.RF}
+		isUnbounded := b == placement.Bound{Min: 0, Max: p.RF}
 		if d.isSite() && isUnbounded {
 			continue
 		}
@@ -251,8 +256,11 @@ func domainRules(topo *topology, t *topicModel, p *placement.Partition) (rules [
 	return rules
 }
 
-// isImmovable reports whether neither the topic's rules (Frozen) nor the balance block (Movable) can move a partition.
-func isImmovable(p *placement.Partition) bool { return p.Frozen && !p.Movable }
+// isImmovable reports whether neither the topic's rules nor the balance block can move a partition.
+func isImmovable(p *placement.Partition) bool {
+	rulesCanMove, balanceCanMove := !p.Frozen, p.Movable
+	return !rulesCanMove && !balanceCanMove
+}
 
 // explainedBounds returns how many replicas of a partition each rack and site can have, as placement saw it.
 // Placement counts a broker that is down or cordoned as usable if it can keep its replica.

@@ -11,25 +11,29 @@ import (
 
 // This file connects the planner with package findings, which has the warnings about a cluster or a change.
 
-// compareFindings returns the findings about a plan: its effects, the problems that it makes worse, and the problems
-// in its scope. The argument after is the cluster once the plan is applied. compareFindings also sets the field
-// InEffect of the plan's changes.
-func compareFindings(c *clusterModel, p *plans.Plan, after *state.Snapshot) []findings.Finding {
+// addPlanFindings adds warnings about:
+//   - the effects of a plan
+//   - the problems that the plan makes worse
+//   - the problems in the plan's scope
+//
+// It also sets the field InEffect of the plan's changes.
+func (r *diagnostics) addPlanFindings(c *clusterModel, p *plans.Plan, afterPlan *state.Snapshot) {
 	changes := changesByAddress(p)
 	// Every broker matters to a plan that chooses brokers for new replicas.
 	choosesBrokers := p.Summary.TopicsCreate+p.Summary.PartitionsAdded+p.Summary.ReplicasAdded > 0
-	findings.AddLimitsInEffect(c.declared, c.snapshot, after, p)
+	findings.AddLimitsInEffect(c.declared, c.snapshot, afterPlan, p)
 	afterMovesInFlight := replayAfterMovesInFlight(c.snapshot, c.topology).snapshot()
 	found := findings.Compare(c.declared, findings.Change{
 		Live:    c.snapshot,
 		Without: afterMovesInFlight,
-		With:    after,
+		With:    afterPlan,
 		Plan:    p,
 		InScope: func(a plans.Address) bool {
 			return p.Scope.Has(a) || changes[a] != nil || (choosesBrokers && a.IsBroker())
 		},
 	})
-	return append(found, findings.UnreadForPlan(c.declared, c.snapshot, p)...)
+	found = append(found, findings.UnreadForPlan(c.declared, c.snapshot, p)...)
+	r.addFindings(c.declared, found)
 }
 
 func changesByAddress(p *plans.Plan) map[plans.Address]*plans.Change {
@@ -45,7 +49,8 @@ func (r *diagnostics) addFindings(d *config.Desired, found []findings.Finding) {
 	r.list = append(r.list, findings.Warnings(found, d.IgnoredWarnings)...)
 }
 
-// riskCodesOf returns the sorted codes of the findings about the cluster or its changes: all, and by topic.
+// riskCodesOf returns the codes of the diagnostics that are findings. It returns one sorted list of all codes, and
+// one for each topic.
 func riskCodesOf(found []diag.Diagnostic) (all []string, byTopic map[string][]string) {
 	byTopic = map[string][]string{}
 	for _, d := range found {

@@ -25,7 +25,7 @@ func planFirstStages(c *clusterModel, topics []*topicModel, disks *diskPlan) {
 			if a.Copies() < 2 {
 				continue
 			}
-			if isShortOfSpace := disks.moves[a] != nil; isShortOfSpace {
+			if disks.involvesBrokerShortOfSpace(a) {
 				continue
 			}
 			a.FirstStage = firstStageOf(c, t, a, received)
@@ -36,10 +36,13 @@ func planFirstStages(c *clusterModel, topics []*topicModel, disks *diskPlan) {
 	}
 }
 
+// involvesBrokerShortOfSpace reports whether a move takes or frees space on a broker that is short of disk space.
+func (d *diskPlan) involvesBrokerShortOfSpace(a *plans.Assignment) bool { return d.moves[a] != nil }
+
 type bytesByBroker map[state.BrokerID]int64
 
-// firstStageOf returns the replica list after the first stage, or nil if the partition moves in one stage. It prefers
-// the receivers that get the fewest bytes in other first stages, which the argument received counts.
+// firstStageOf returns the replica list after the first stage, or nil if the partition moves in one stage. The map
+// received has the bytes that each broker gets in other first stages. The brokers with the fewest are preferred.
 func firstStageOf(c *clusterModel, t *topicModel, a *plans.Assignment, received bytesByBroker) []state.BrokerID {
 	p := &t.live.Partitions[a.Partition]
 	neededForWrites := minISRDuringMoves(c, t) - len(p.ISR)
@@ -50,18 +53,18 @@ func firstStageOf(c *clusterModel, t *topicModel, a *plans.Assignment, received 
 	isRefused := func(id state.BrokerID) bool { return c.broker(id).isRefusedInLists() }
 	added, removed := state.Without(a.After, a.Before), state.Without(a.Before, a.After)
 
-	// Each copy of the first stage replaces one lost replica. Kafka refuses a list with an unregistered or cordoned
-	// broker, so the stage must replace the lost replicas on all such brokers.
+	// Each copy of the first stage replaces one lost replica.
 	lost := lists.Filter(removed, isOffline)
-	refused := lists.Filter(lost, isRefused)
-	copies := max(neededForWrites, len(refused))
+	// Kafka refuses a list that names an unregistered or cordoned broker, so these replicas cannot stay.
+	mustReplaceNow := lists.Filter(lost, isRefused)
+	copies := max(neededForWrites, len(mustReplaceNow))
 	needsAllCopies := copies >= len(added)
 	hasTooFewToReplace := len(lost) < copies
 	if needsAllCopies || hasTooFewToReplace {
 		return nil
 	}
-	refusedFirst := slices.Concat(refused, state.Without(lost, refused))
-	replacedLater := refusedFirst[copies:]
+	lostByUrgency := slices.Concat(mustReplaceNow, state.Without(lost, mustReplaceNow))
+	replacedLater := lostByUrgency[copies:]
 
 	slices.SortStableFunc(added, func(x, y state.BrokerID) int { return cmp.Compare(received[x], received[y]) })
 	addedLater := added[copies:]
@@ -72,11 +75,11 @@ func firstStageOf(c *clusterModel, t *topicModel, a *plans.Assignment, received 
 	placeholders := slices.Concat(removedButOnline, replacedLater)
 	first := slices.Concat(state.Without(a.After, addedLater), placeholders)
 
-	// Before Kafka 4.3, a move hangs if its list has an offline replica. The second stage can replace a hanging first
-	// stage, but only if it has a placeholder to remove.
+	// Before Kafka 4.3, a move does not end while its list has an offline replica. Apply must then submit the second
+	// stage during the first. That works only if the second stage drops a replica; see plans.RunningMove.ReplacementBy.
 	mayHang := slices.ContainsFunc(first, isOffline)
-	canBeReplaced := len(placeholders) > 0
-	if (mayHang && !canBeReplaced) || slices.ContainsFunc(first, isRefused) {
+	secondStageDropsReplica := len(placeholders) > 0
+	if (mayHang && !secondStageDropsReplica) || slices.ContainsFunc(first, isRefused) {
 		return nil
 	}
 	return first

@@ -32,7 +32,7 @@ func planHandovers(c *clusterModel, topics []*topicModel) {
 	limits := plans.LimitsOf(c.config.Apply)
 	handovers := schedule.Handovers(scheduled, successors, len(c.brokers), limits)
 	// The elections delay the copies. Do without handovers if a disk would fill meanwhile.
-	delay := duration(runMargin * limits.ElectionSeconds(len(handovers)))
+	delay := cappedDuration(runMargin * limits.ElectionSeconds(len(handovers)))
 	if delay > 0 && len(fillingDisks(c, moves, delay)) > 0 {
 		return
 	}
@@ -49,9 +49,10 @@ func planHandovers(c *clusterModel, topics []*topicModel) {
 func successorsOf(c *clusterModel, m *move) []state.BrokerID {
 	a := m.assignment
 	p := &m.topic.live.Partitions[a.Partition]
+	// A handover submits the current replicas to Kafka in another order.
 	preventsReorder := func(id state.BrokerID) bool {
 		b := c.broker(id)
-		// Kafka refuses a list with a cordoned broker, and apply lifts only the cordon of a declared drain.
+		// Kafka refuses a replica list with a cordoned broker. Apply lifts a cordon only if the broker has drain = true.
 		staysCordoned := b.Cordoned && !c.declared.DeclaredBroker(id).Drain
 		return b.ReplicaState(p) != state.InSync || staysCordoned
 	}
@@ -65,12 +66,14 @@ func successorsOf(c *clusterModel, m *move) []state.BrokerID {
 	if slices.Contains(staying, a.After[0]) {
 		return a.After[:1]
 	}
-	placesLeader := func(t *config.Topic) bool {
+	choosesLeader := func(t *config.Topic) bool {
 		return t != nil && (t.Leaders.Places() > 0 || t.Replicas.Pin[p.ID] != nil)
 	}
-	rulesInPlan := m.topic.want                  // These also cover undeclared topics, but lack what -target leaves out.
-	wholeBlock := c.declared.Topic(m.topic.name) // A leader rule must hold even if -target leaves it out.
-	hasLeaderRule := placesLeader(rulesInPlan) || placesLeader(wholeBlock)
+	// Look for a leader rule in two places. An undeclared topic has only the rules in the plan. A rule that -target
+	// leaves out is only in the topic's block, and must still hold.
+	rulesInPlan := m.topic.want
+	topicBlock := c.declared.Topic(m.topic.name)
+	hasLeaderRule := choosesLeader(rulesInPlan) || choosesLeader(topicBlock)
 	if hasLeaderRule || !c.declared.DeclaredBroker(p.Leader).Drain {
 		return nil
 	}

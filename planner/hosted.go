@@ -18,23 +18,24 @@ func planHosted(c *clusterModel, topics []*topicModel, p *plans.Plan, o Options,
 	checkLockouts(c.declared, c.snapshot, p, r)
 	if !o.OnlyEdits {
 		p.Steps = plans.Order(p)
-		after := verify(c, topics, p.Steps, r).complete(p)
+		replayed := verify(c, topics, p.Steps, r)
+		after := replayed.complete(p)
 		p.Summary = summarize(p, topics)
 		p.Assumptions = assumptionsOf(c, topics)
-		p.Unmet = unknownFactors(c, topics)
-		r.addFindings(c.declared, compareFindings(c, p, after))
+		p.Unmet = blockedFactorChanges(c, topics)
+		r.addPlanFindings(c, p, after)
 		checkCompletePlan(c, topics, p, after, o, r)
 	}
 	addErrorsOf(r, topics)
 }
 
-// unknownFactors returns an entry for each topic whose replication factor the scope names, if the cluster does not
-// show that factor. Such a change stays pending.
-func unknownFactors(c *clusterModel, topics []*topicModel) (unmet []plans.Unmet) {
+// blockedFactorChanges returns the changes of a replication factor that stay pending, because the cluster does not
+// show the topic's current factor. It checks only topics for which the plan is limited to some settings (topicKeys).
+func blockedFactorChanges(c *clusterModel, topics []*topicModel) (unmet []plans.Unmet) {
 	const unknown = 0
 	for _, t := range topics {
-		scopeNamesFactor := t.keys != nil && len(t.keys.factor) > 0
-		if scopeNamesFactor && c.snapshot.HostedFactor(t.live) == unknown {
+		isFactorInScope := t.keys != nil && len(t.keys.factorPartitions) > 0
+		if isFactorInScope && c.snapshot.HostedFactor(t.live) == unknown {
 			key := plans.TopicKey(t.name, plans.FieldReplicationFactor, "")
 			const reason = "the cluster does not show the replication factor"
 			unmet = append(unmet, plans.Unmet{Key: key, State: plans.Blocked, Reason: reason})
@@ -62,7 +63,7 @@ func hostedChangeOf(c *clusterModel, t *topicModel) *plans.Change {
 // checkOffered refuses the edits that need a request or a config that the cluster does not offer. It reports one
 // error for each declaration that causes such edits.
 func checkOffered(c *clusterModel, p *plans.Plan, r *diagnostics) {
-	if lacks := c.snapshot.NotOffered; len(lacks.Requests)+len(lacks.Configs) == 0 {
+	if missing := c.snapshot.NotOffered; len(missing.Requests)+len(missing.Configs) == 0 {
 		return
 	}
 	reported := map[plans.Address]bool{}

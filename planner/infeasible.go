@@ -60,8 +60,8 @@ func checkNewPartitions(topo *topology, t *topicModel) bool {
 	return true
 }
 
-// whyFrozen says why the rules cannot change the replicas of an existing partition, and what to do. The result
-// follows the word "because".
+// whyFrozen says why the rules cannot change the replicas of an existing partition, and what to do. The text
+// completes the sentence "The partition cannot move because …".
 func whyFrozen(topo *topology, t *topicModel, partition int32) (string, []diag.Remedy) {
 	p := &t.live.Partitions[partition]
 	isCordoned := func(id state.BrokerID) bool { return topo.broker(id).Cordoned }
@@ -88,12 +88,15 @@ func whyFrozen(topo *topology, t *topicModel, partition int32) (string, []diag.R
 	return "it is pinned. Give its pin as many replicas as the new partitions.", nil
 }
 
-// infeasibleRules describes each rule that placement can fail to meet.
-var infeasibleRules = map[placement.Rule]struct {
+// ruleWording has the parts of the error about a placement rule that a topic cannot meet.
+type ruleWording struct {
 	attribute, problem, fix string
 	// relax is the remedy that turns the rule off. It can be nil.
 	relax []diag.Remedy
-}{
+}
+
+// infeasibleRules describes each rule that placement can fail to meet.
+var infeasibleRules = map[placement.Rule]ruleWording{
 	placement.RuleEnoughBrokers: {
 		attribute: "replication_factor",
 		problem:   "too few eligible brokers",
@@ -146,46 +149,57 @@ var relaxSpread = diag.Remedy{
 
 // rejectInfeasible reports the rule that a topic cannot meet, and the brokers that the topic can use. The advice
 // is to wait for some brokers or to lift their cordons if that helps, and otherwise to relax the rule.
-func rejectInfeasible(c *clusterModel, problem *placement.Problem, t *topicModel, in *placement.Infeasible) {
-	rule := infeasibleRules[in.Rule]
+func rejectInfeasible(c *clusterModel, input *placement.Problem, t *topicModel, failure *placement.Infeasible) {
+	rule := wordingFor(c, t, failure)
+	source := t.source(rule.attribute)
+	if isUndeclared := t.want == nil; isUndeclared {
+		source = c.config.Unmanaged.Source
+	}
+
+	problem, advice, remedies := rule.problem, "To fix this, "+rule.fix+".", rule.relax
+	if awaited := downBrokersThatHelp(c, input, t); len(awaited) > 0 {
+		problem = phrase.Brokers(awaited) + english.PluralWord(len(awaited), " is", " are") + " down"
+		advice, remedies = waitAdvice(awaited), nil
+	} else if needed := cordonedBrokersThatHelp(c, input, t); len(needed) > 0 {
+		advice = fmt.Sprintf("To fix this, lift the cordon of %s. Otherwise, %s.", phrase.Brokers(needed), rule.fix)
+	}
+
+	summary := fmt.Sprintf("Cannot place %s of %s: %s (%s)",
+		phrase.Count(failure.RF, "replica"), partitionName(t.name, failure.Partition), problem, describeShortfall(c, failure))
+	eligible := c.eligible(t.want)
+	canUse := fmt.Sprintf("The topic can use %s (%s).", phrase.Count(len(eligible), "broker"), c.byRack(eligible))
+	detail := canUse + describeUnusable(c, t.want) + " Nothing is planned for this topic. " + advice
+	t.reject("infeasible_"+string(failure.Rule), source, summary, detail, remedies...)
+}
+
+// wordingFor returns the failed rule's entry of infeasibleRules, adapted to what the topic declares.
+func wordingFor(c *clusterModel, t *topicModel, failure *placement.Infeasible) ruleWording {
+	rule := infeasibleRules[failure.Rule]
+	if isUndeclared := t.want == nil; isUndeclared {
+		rule.fix = "add brokers, drain fewer at once, or list the topic in unmanaged.exclude"
+		rule.relax = nil
+		return rule
+	}
 	// If the cluster has enough eligible brokers, the error points to the attributes that keep the topic off them.
-	fitsUnrestricted := in.Rule == placement.RuleEnoughBrokers && len(c.eligible(nil)) >= in.Need
+	// c.eligible(nil) returns the brokers that a topic without such attributes can use.
+	fitsUnrestricted := failure.Rule == placement.RuleEnoughBrokers && len(c.eligible(nil)) >= failure.Need
 	restrictions := brokerRestrictions(t.want)
 	if fitsUnrestricted && len(restrictions) > 0 {
 		rule.attribute = restrictions[0]
 		rule.fix = "lower replication_factor, or allow more brokers in " + strings.Join(restrictions, " and ")
 	}
-	source := t.source(rule.attribute)
-	if isUndeclared := t.want == nil; isUndeclared {
-		source = c.config.Unmanaged.Source
-		rule.fix = "add brokers, drain fewer at once, or list the topic in unmanaged.exclude"
-		rule.relax = nil
-	}
-	where := ""
+	return rule
+}
+
+// describeShortfall compares what a rule needs with what is possible, as in `2 needed in rack "a", 1 possible`.
+func describeShortfall(c *clusterModel, failure *placement.Infeasible) string {
+	needed := "needed"
 	for d := range c.namedDomains {
-		if d.index == in.Domain {
-			where = " in " + d.String()
+		if d.index == failure.Domain {
+			needed = "needed in " + d.String()
 		}
 	}
-	eligible := c.eligible(t.want)
-	advice := "To fix this, " + rule.fix + "."
-	mayHelpOnceBack := func(b *brokerModel) bool {
-		return b.isEligibleOnceBack() && (b.hasUnknownRack() || c.allows(t.want, b))
-	}
-	isCordoned := func(b *brokerModel) bool { return c.allows(t.want, b) && c.whyIneligible(t.want, b) == cordoned }
-	if awaited := brokersThatHelp(c, problem, t, c.brokersWhere(mayHelpOnceBack)); len(awaited) > 0 {
-		rule.problem = phrase.Brokers(awaited) + english.PluralWord(len(awaited), " is", " are") + " down"
-		advice = waitAdvice(awaited)
-		rule.relax = nil
-	} else if needed := brokersThatHelp(c, problem, t, c.brokersWhere(isCordoned)); len(needed) > 0 {
-		advice = fmt.Sprintf("To fix this, lift the cordon of %s. Otherwise, %s.", phrase.Brokers(needed), rule.fix)
-	}
-	t.reject("infeasible_"+string(in.Rule), source,
-		fmt.Sprintf("Cannot place %s of %s: %s (%d needed%s, %d possible)",
-			phrase.Count(in.RF, "replica"), partitionName(t.name, in.Partition), rule.problem, in.Need, where, in.Have),
-		fmt.Sprintf("The topic can use %s (%s).%s Nothing is planned for this topic. %s",
-			phrase.Count(len(eligible), "broker"), c.byRack(eligible), describeUnusable(c, t.want), advice),
-		rule.relax...)
+	return fmt.Sprintf("%d %s, %d possible", failure.Need, needed, failure.Have)
 }
 
 // describeUnusable counts the brokers that a topic's rules allow, but that it cannot use now. It returns a sentence
@@ -198,6 +212,24 @@ func describeUnusable(c *clusterModel, want *config.Topic) (sentences string) {
 		}
 	}
 	return sentences
+}
+
+// downBrokersThatHelp returns the brokers that must come back so that a topic can be placed. See brokersThatHelp.
+func downBrokersThatHelp(c *clusterModel, input *placement.Problem, t *topicModel) []state.BrokerID {
+	candidates := c.brokersWhere(func(b *brokerModel) bool {
+		// A broker with an unknown rack may turn out to be in a rack that the topic allows.
+		return b.isEligibleOnceBack() && (b.hasUnknownRack() || c.allows(t.want, b))
+	})
+	return brokersThatHelp(c, input, t, candidates)
+}
+
+// cordonedBrokersThatHelp returns the brokers whose cordons must be lifted so that a topic can be placed.
+// See brokersThatHelp.
+func cordonedBrokersThatHelp(c *clusterModel, input *placement.Problem, t *topicModel) []state.BrokerID {
+	candidates := c.brokersWhere(func(b *brokerModel) bool {
+		return c.allows(t.want, b) && c.whyIneligible(t.want, b) == cordoned
+	})
+	return brokersThatHelp(c, input, t, candidates)
 }
 
 // brokersThatHelp returns the candidates that must become eligible so that a topic can be placed. It leaves out the

@@ -38,34 +38,33 @@ func keptBounds(topo *topology, p *placement.Partition, eligible []int16) []plac
 	return widenToInclude(bounds, withFewestMoves)
 }
 
-// capForAbsentRacks keeps the restart of a rack from starting moves. A rack is absent if it has no eligible broker for
-// now: it is down, or its drain is outside of the scope.
+// capForAbsentRacks lowers the racks' upper bounds in place, as if the absent racks took their share of the replicas.
+// A rack is absent if it has no eligible broker, and one of its brokers is down or takes no new replicas.
 //
-// The function lowers the racks' upper bounds in place, as if the absent racks took their share of the replicas. With
-// three replicas and one of three racks absent, the other two keep a bound of 1 instead of 2.
+// For example, a partition has three replicas in three racks, and one rack restarts. An even spread over the other two
+// racks would allow a move that puts two replicas into one rack. The cap keeps their upper bound at 1.
 //
-// The absent racks cannot always be counted, since the rack of a broker that is down can be unknown. So the function
-// assumes the most that there can be: one for each of their brokers. If that is too many, the cap is too tight. That
-// forces no move, because keptBounds then widens the bounds to include the replicas that stay.
+// The cap never forces a move, because keptBounds then widens the bounds to include the replicas that stay.
 func capForAbsentRacks(topo *topology, p *placement.Partition, eligibleIn []int16, bounds []placement.Bound) {
 	isInAbsentRack := func(b *brokerModel) bool {
 		return (b.isDown() || b.noNewReplicas) && eligibleIn[b.rackIndex] == 0
 	}
-	maxAbsentRacks := len(topo.brokersWhere(isInAbsentRack)) // Each of these brokers could be in a rack of its own.
+	// The rack of a broker that is down can be unknown. So assume that each of these brokers has a rack of its own.
+	maxAbsentRacks := len(topo.brokersWhere(isInAbsentRack))
 	if maxAbsentRacks == 0 {
 		return
 	}
 	eligibleByRack := eligibleIn[:len(topo.racks)]
 	usableRacks := len(lists.Filter(eligibleByRack, func(brokers int16) bool { return brokers > 0 }))
-	evenShare := placement.Exactly(p.RF).Split(usableRacks + maxAbsentRacks)
+	maxPerRack := placement.Exactly(p.RF).Split(usableRacks + maxAbsentRacks).Max // RF / racks, rounded up
 	for rack := range topo.racks {
-		bounds[rack].Max = min(bounds[rack].Max, evenShare.Max)
+		bounds[rack].Max = min(bounds[rack].Max, maxPerRack)
 	}
 }
 
 // mustKeepRacks reports whether a partition needs no new replicas, and has a replica whose rack is
-// unknown. Its replicas must then stay in their racks, because a move could put one into that unknown
-// rack.
+// unknown. Its replicas must then stay in their racks. Otherwise a move could put a second replica into
+// the unknown rack.
 func mustKeepRacks(topo *topology, p *placement.Partition, eligible []int16) bool {
 	mustLeave := func(at int16) bool { return !canStayOn(topo, p, eligible, at) }
 	isComplete := len(p.Replicas) == int(p.RF) && !slices.ContainsFunc(p.Replicas, mustLeave)
@@ -89,6 +88,7 @@ func spreadWithFewestMoves(topo *topology, p *placement.Partition, eligible []in
 	byReplicas := func(a, b int16) int { return topo.compareReplicas(held, a, b) }
 	rackOf := func(at int16) int16 { return topo.brokers[at].rackIndex }
 	if surplus := len(staying) - int(p.RF); surplus >= 0 {
+		// The order breaks ties: of equally full racks, the first one loses a replica.
 		racks := slices.Sorted(slices.Values(lists.Map(staying, rackOf)))
 		for range surplus {
 			topo.domains.Add(held, slices.MaxFunc(racks, byReplicas), -1)

@@ -14,9 +14,10 @@ import (
 // This file orders replica lists for demotions and leader rules. If these allow several orders, package
 // placement chooses one. A broker is demoted if it has leaders = false, and promoted if it has leaders = true.
 
-// openLeaderChoices marks the partitions whose lists placement can reorder, and reports whether it marked any. There
-// are two reasons to reorder: a preferred leader is lost or demoted and needs a successor, or a broker with
-// leaders = true gets leaders back.
+// openLeaderChoices marks the partitions whose leaders placement can choose again, and reports whether it marked any.
+// There are two marks:
+//   - HasStandIn: the preferred leader must be replaced. Another replica stands in until placement has chosen.
+//   - Reorderable: a promoted broker can get leaders back.
 func openLeaderChoices(topo *topology, t *topicModel, partitions []placement.Partition) (found bool) {
 	if !t.changeable() {
 		return false
@@ -29,8 +30,7 @@ func openLeaderChoices(topo *topology, t *topicModel, partitions []placement.Par
 			if live[i].InFlight() {
 				continue
 			}
-			// Until placement has chosen the successor, the replica that leads is only a stand-in.
-			hasStandIn = needsNewLeader(topo, t, &live[i], p)
+			hasStandIn = leaderIsStandIn(topo, t, &live[i], p)
 		}
 		if (hasStandIn || hasPromotedBroker) && !t.hasFixedOrder(int32(i)) {
 			p.HasStandIn = hasStandIn
@@ -41,16 +41,19 @@ func openLeaderChoices(topo *topology, t *topicModel, partitions []placement.Par
 	return found
 }
 
-// needsNewLeader reports whether placement must choose the successor of a lost or demoted preferred leader. The
-// argument live is the partition in the snapshot, and p is the same partition as the input of placement.
-func needsNewLeader(topo *topology, t *topicModel, live *state.Partition, p *placement.Partition) bool {
+// leaderIsStandIn reports whether a replica only stands in for the preferred leader, until placement chooses a new one:
+//   - If the partition stays on its brokers: a demotion has already put another broker first in its list.
+//   - Otherwise: the preferred leader is down and is also drained or demoted, or its replica leaves a failed log dir.
+//
+// live is the partition in the snapshot, and p is the same partition as the input of placement.
+func leaderIsStandIn(topo *topology, t *topicModel, live *state.Partition, p *placement.Partition) bool {
 	preferred := topo.broker(live.Replicas[0])
 	staysOnItsBrokers := !t.planned() || p.Frozen
 	if staysOnItsBrokers {
-		// Such a partition needs a successor only if a demotion has already put another broker first in its list.
 		firstInPlan := &topo.brokers[p.Replicas[0]]
 		return preferred.demoted && firstInPlan.ID != preferred.ID
 	}
+	// A broker that is merely down can return and lead again. A live broker can lead until it is replaced.
 	willNotLeadAgain := !preferred.Alive && (preferred.drains || preferred.demoted)
 	leavesFailedLogDir := preferred.replacesFailed(live)
 	return leavesFailedLogDir || willNotLeadAgain
@@ -99,7 +102,8 @@ func orderOfSuccessors(topo *topology, t *topicModel, p *state.Partition, list [
 		return 0
 	}
 	byRank := func(a, b state.BrokerID) int { return cmp.Compare(rank(a), rank(b)) }
-	// A follower that is demoted outside of the scope is no reason to sort. It goes last if the list is sorted anyway.
+	// A follower that is demoted outside of the scope does not cause a reorder. But if the other followers cause
+	// one, that follower goes last too.
 	inScope := lists.Filter(list[1:], func(id state.BrokerID) bool { return !topo.broker(id).demotedOutsideScope })
 	if slices.IsSortedFunc(inScope, byRank) || t.hasFixedOrder(p.ID) {
 		return list
@@ -117,13 +121,15 @@ func canReorderFollowers(topo *topology, p *state.Partition, list []state.Broker
 	if !leadsAlready && !first.isFitToLead(p) {
 		return false
 	}
+	if changesAnyway := !slices.Equal(list, p.Target()); changesAnyway {
+		return true // The plan submits a new list in any case, so the order adds no reassignment.
+	}
 	// Kafka refuses a list with an unregistered or cordoned broker. A drain counts too, because it sets the cordon.
 	isRefused := func(id state.BrokerID) bool {
 		b := topo.broker(id)
 		return b.Cordoned || b.drains || b.Unregistered
 	}
-	changesAnyway := !slices.Equal(list, p.Target())
-	return changesAnyway || (!p.InFlight() && !slices.ContainsFunc(list, isRefused))
+	return !p.InFlight() && !slices.ContainsFunc(list, isRefused)
 }
 
 // withAllowedLeader returns a replica list for a partition, with another broker first if necessary. There are two
@@ -152,8 +158,10 @@ func withAllowedLeader(topo *topology, p *state.Partition, list []state.BrokerID
 // violatesDemotion reports whether a broker with leaders = false leads a partition, or would lead it with the given
 // replica list.
 func violatesDemotion(topo *topology, p *state.Partition, list []state.BrokerID) bool {
-	isLedByDemoted := topo.broker(p.Leader).demoted || topo.broker(leaderAfterMove(topo, p)).demoted
-	if isLedByDemoted || prefersDemoted(topo, list) {
+	if topo.broker(p.Leader).demoted || topo.broker(leaderAfterMove(topo, p)).demoted {
+		return true // A demoted broker leads now, or takes over when the move in flight ends.
+	}
+	if prefersDemoted(topo, list) {
 		return true
 	}
 	// A broker whose leaders = false is outside of the scope keeps its leaders, but must not get new ones.

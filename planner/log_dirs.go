@@ -12,8 +12,8 @@ import (
 	"ballast/state"
 )
 
-// This file is the last stage of placement. It counts what each log dir holds, and lets package logdirs choose the
-// log dir of each replica.
+// This file counts what each log dir holds, and lets package logdirs choose the log dir of each replica. That is the
+// last stage of placement. Only findOverflow runs before placement.
 
 // layout is what the log dirs of one broker hold. A broker that reports no log dirs gets one without a path.
 type layout struct {
@@ -25,6 +25,9 @@ type layout struct {
 	choosesDirs bool
 	// present has the content of each log dir before the plan, indexed like Dirs.
 	present []dirContent
+	// growth is how many bytes each log dir gains or loses through deletions and moves, before package logdirs places
+	// any replica. newLayouts adds it to the present content to get Dir.Used.
+	growth map[*logdirs.Dir]int64
 	// stays lists the replicas in draining log dirs that cannot be moved.
 	stays []state.TopicPartition
 	// inFlight are the moves between log dirs that are already running.
@@ -39,7 +42,7 @@ type dirContent struct {
 }
 
 // newLayouts returns the layouts of the wanted brokers. The result is indexed like the brokers, and has nil for the
-// others. A layout has the replicas that its broker has after the plan, but none has been given a new log dir yet.
+// others. The caller must still choose the log dirs of the replicas, with the layout's method Place.
 func newLayouts(c *clusterModel, topics []*topicModel, wanted func(*brokerModel) bool) []*layout {
 	layouts := make([]*layout, len(c.brokers))
 	chosen := c.brokersWhere(wanted)
@@ -64,8 +67,12 @@ func newLayouts(c *clusterModel, topics []*topicModel, wanted func(*brokerModel)
 		}
 	}
 	for _, at := range chosen {
-		layouts[at].addReportedSizes()
-		layouts[at].reserveUnlocated(spaceOf(c, &c.brokers[at]))
+		l := layouts[at]
+		l.useReportedSizes()
+		for i, d := range l.Dirs {
+			d.Used = l.present[i].used + l.present[i].leftToCopy + l.growth[d]
+		}
+		l.reserveUnlocated(spaceOf(c, &c.brokers[at]))
 	}
 	return layouts
 }
@@ -86,22 +93,26 @@ func newLayout(c *clusterModel, b *brokerModel, use diskUse) *layout {
 		l.Dirs = []*logdirs.Dir{{Total: b.disk}}
 	}
 	l.present = make([]dirContent, len(l.Dirs))
+	l.growth = map[*logdirs.Dir]int64{}
 	return l
 }
 
-// addReportedSizes adds the space that is in use now to each Dir.Used. If the broker reports a log dir's sizes, they
-// replace the declared capacity and the sum of the replicas. The reported sizes also cover data that is not Kafka's.
-func (l *layout) addReportedSizes() {
+// useReportedSizes corrects the capacity and the present use of each log dir whose free space the broker reports.
+// Unlike the sum of the replicas, the reported sizes also cover data that is not Kafka's.
+func (l *layout) useReportedSizes() {
 	for i, reported := range l.owner.LogDirs {
-		if d := l.Dirs[i]; reported.Usable.Known {
-			estimatedTotal := l.present[i].used + reported.Usable.Bytes
-			// The capacity is at least 1, because 0 would mean that it is unknown and that everything fits.
-			d.Total = cmp.Or(reported.Total.Bytes, d.Total, estimatedTotal, 1)
-			l.present[i].used = d.Total - reported.Usable.Bytes
+		if !reported.Usable.Known {
+			continue
 		}
-	}
-	for i, d := range l.Dirs {
-		d.Used += l.present[i].used + l.present[i].leftToCopy
+		d, free := l.Dirs[i], reported.Usable.Bytes
+		shareOfBrokerDisk := d.Total // newLayout has divided the broker's disk evenly among its log dirs.
+		replicasPlusFree := l.present[i].used + free
+		// Take the best capacity that is known.
+		d.Total = cmp.Or(reported.Total.Bytes, shareOfBrokerDisk, replicasPlusFree)
+		if d.Total == 0 {
+			d.Total = 1 // The log dir is full, but 0 would mean that the capacity is unknown and that everything fits.
+		}
+		l.present[i].used = d.Total - free
 	}
 }
 
@@ -139,15 +150,14 @@ func addReplica(c *clusterModel, l *layout, t *topicModel, p *state.Partition) {
 	content.used += size - p.LeftToCopy(id)
 	content.leftToCopy += p.LeftToCopy(id)
 
-	// dir.Used is the use after the plan. It gets only the changes here, and addReportedSizes adds the present use.
 	switch {
 	case t.isDeleted():
 		if deletesBeforeCopies := c.config.Apply.ReclaimFirst; deletesBeforeCopies {
-			dir.Used -= size
+			l.growth[dir] -= size
 		}
 	case !staysOnBroker(t, p, id):
 		// The replica is gone after the plan, but takes its space until its move ends.
-		dir.Used -= size
+		l.growth[dir] -= size
 		dir.Leaving += size
 		if l.gainsSpaceFrom(t.assignment(p.ID)) {
 			dir.Freed += size
@@ -161,18 +171,18 @@ func addReplica(c *clusterModel, l *layout, t *topicModel, p *state.Partition) {
 func addStayingReplica(c *clusterModel, l *layout, t *topicModel, p *state.Partition, dir *logdirs.Dir) {
 	id, size := l.owner.ID, p.Size.Bytes
 	tp := state.TopicPartition{Topic: t.name, Partition: p.ID}
-	future := l.dir(p.Future[id].Path)
+	destination := l.dir(p.Future[id].Path)
 	switch {
-	case future != nil: // The replica is already moving to another log dir.
+	case destination != nil: // The replica is already moving to another log dir.
 		// The old log dir holds the whole replica until the move ends, and none of it after the plan.
-		dir.Used -= size
+		l.growth[dir] -= size
 		dir.Leaving += size
 		// The new log dir already holds the copied part, and grows by the rest.
 		leftToCopy := max(0, size-p.Future[id].Bytes)
 		copied := size - leftToCopy
-		l.before(future).used += copied
-		future.Used += leftToCopy
-		move := l.move(tp, dir, future, state.Size{Bytes: leftToCopy, Known: p.Size.Known})
+		l.before(destination).used += copied
+		l.growth[destination] += leftToCopy
+		move := l.move(tp, dir, destination, state.Size{Bytes: leftToCopy, Known: p.Size.Known})
 		move.InFlight = true
 		l.inFlight = append(l.inFlight, move)
 	case dir.Drains && t.isOnExcludeList(c.config):
@@ -225,8 +235,8 @@ func addArrivals(c *clusterModel, layouts []*layout, t *topicModel, a *plans.Ass
 			continue
 		}
 		if !l.hasOpenDir() {
-			// The copy would fit nowhere, and that would refuse the whole plan for lack of space. So it is not counted.
-			// If all log dirs have failed, Kafka stops the broker, and apply holds back only the copies to it.
+			// No log dir accepts replicas, for example because all have failed. Counting the copy would fail the whole
+			// plan for lack of space.
 			continue
 		}
 		replica := &logdirs.Replica{TopicPartition: tp, Movable: true}
@@ -282,7 +292,7 @@ func placeInLogDirs(c *clusterModel, topics []*topicModel, p *plans.Plan, ours f
 		for _, move := range l.inFlight {
 			isOurs := ours != nil && ours(move.Request())
 			// Apply waits for a running move if it serves a drain, or if ballast started it for the balance.
-			servesDrain := move.Cause != plans.BalanceAddress
+			servesDrain := move.Cause == plans.BrokerAddress(l.owner.ID)
 			servesBalance := isOurs && c.config.Balance != nil
 			if servesDrain || servesBalance {
 				p.LogDirMoves = append(p.LogDirMoves, move)
@@ -345,13 +355,15 @@ func summarizeLogDirs(c *clusterModel, layouts []*layout, p *plans.Plan) {
 	for _, l := range withChoiceOfDirs(layouts) {
 		b := &p.Brokers[c.broker(l.owner.ID).index]
 		for i, d := range l.Dirs {
+			// d.Closed would also cover log dirs that the cluster has closed.
+			isClosedByConfig := slices.Contains(l.owner.emptiedDirs, d.Path)
 			b.LogDirs = append(b.LogDirs, plans.LogDir{
 				Path:       d.Path,
 				TotalBytes: d.Total,
 				UsedBefore: max(0, l.present[i].used),
 				UsedAfter:  max(0, d.Used),
 				Offline:    l.owner.LogDirs[i].Offline,
-				Closed:     slices.Contains(l.owner.emptiedDirs, d.Path),
+				Closed:     isClosedByConfig,
 			})
 		}
 	}

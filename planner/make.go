@@ -133,7 +133,7 @@ func planTopics(
 		p.Balance = balance
 		for _, t := range topics {
 			keepInterimLeaders(c, t)
-			keepObserverLists(t)
+			restoreObserverLists(t)
 		}
 		p.Changes = planChanges(c, topics)
 		disks := placeInLogDirs(c, topics, p, o.OursInLogDir)
@@ -155,7 +155,7 @@ func planTopics(
 // planSettings adds the temporary min ISRs, the cordons and the plain values. The plan then has all of its edits.
 func planSettings(c *clusterModel, topics []*topicModel, p *plans.Plan, o Options, r *diagnostics) {
 	p.TemporaryMinISRs = temporaryMinISRs(c, topics)
-	p.Brokers = brokerChanges(c.topology)
+	p.Brokers = brokerChanges(c.topology) // These are only the cordons. planRun replaces them with the full table.
 	planValues(c.declared, c.snapshot, p, o, r)
 	checkOffered(c, p, r)
 	checkLockouts(c.declared, c.snapshot, p, r)
@@ -183,7 +183,7 @@ func planRun(
 	p.Brokers = brokerTable(c.topology, c.snapshot, after)
 	markOwnCordons(c, p)
 	p.Failover = compareFailover(c.declared, c.snapshot, after)
-	r.addFindings(c.declared, compareFindings(c, p, after))
+	r.addPlanFindings(c, p, after)
 	p.Assumptions = assumptionsOf(c, topics)
 	return after, <-simulated
 }
@@ -220,6 +220,7 @@ func reportOnBrokers(
 func checkCompletePlan(
 	c *clusterModel, topics []*topicModel, p *plans.Plan, after *state.Snapshot, o Options, r *diagnostics,
 ) {
+	// o.Scope is the scope that the caller has asked for, before the targets are applied.
 	isLimitedOnlyByTargets := len(o.Targets) > 0 && !o.Scope.Limited
 	if isLimitedOnlyByTargets {
 		warnPartial(c, topics, p, r)
@@ -235,7 +236,7 @@ func checkCompletePlan(
 type Options struct {
 	// Tool names the program and its version, such as "ballast 0.1.0".
 	Tool string
-	// Journal is the declared journal, for the function Errored, which gets no configuration to read it from.
+	// Journal is the journal of a plan that is made without a configuration. Otherwise the configuration decides.
 	Journal config.Journal
 	// Scope is what the plan can change.
 	Scope plans.Scope

@@ -87,12 +87,13 @@ func (d overfilledDir) describe() string {
 		disk, d.percentUsed(), phrase.Bytes(max(0, d.FreeAfterPlan())), state.MinFreePercent)
 }
 
-// causesThatCanWait returns, for each copy of a move that is not urgent, the address of the declaration causing it.
-// The result is nil if the move needs no space.
+// causesThatCanWait returns one address for each copy that can wait: that of the declaration which causes the copy.
+// The result is nil if the move needs no space. A copy can wait unless it is urgent:
 //
-// If the move removes offline replicas, only the copies that replace them are urgent. With broker 3 dead and broker 2
-// draining, [1 2 3] -> [1 4 5] has one urgent copy and one that can wait. Any other move is urgent as a whole if it is
-// an emergency: it restores writes, or relieves a disk that is about to fill.
+//   - If the move removes offline replicas, only the copies that replace them are urgent. With broker 3 dead and
+//     broker 2 draining, [1 2 3] -> [1 4 5] has one urgent copy and one that can wait.
+//   - If the move removes no offline replica, all its copies are urgent in an emergency. An emergency move restores
+//     writes, or relieves a disk that is about to fill.
 func causesThatCanWait(c *clusterModel, m *move) []plans.Address {
 	a := m.assignment
 	p := &m.topic.live.Partitions[a.Partition]
@@ -105,7 +106,7 @@ func causesThatCanWait(c *clusterModel, m *move) []plans.Address {
 	if m.Space() == 0 || onlyRepairs || isUrgentAsWhole {
 		return nil
 	}
-	// A copy that replaces an offline replica is charged to that replica's broker.
+	// Leave out the urgent copies. The cause of such a copy is the broker of the offline replica that it replaces.
 	repairCauses := lists.Map(removedOffline, plans.BrokerAddress)
 	return slices.DeleteFunc(a.ChargedTo(m.topic.name), func(cause plans.Address) bool {
 		return slices.Contains(repairCauses, cause)

@@ -15,7 +15,7 @@ import (
 )
 
 // This file finds the facts that make a move urgent: partitions that refuse writes, and disks that are about
-// to fill. schedule/urgency.go turns them into an order.
+// to fill. schedule/urgency.go turns them into an order. The file also tracks the repairs that lack disk space.
 
 // needOf returns how urgently a partition needs a move. The arguments live and liveAfter count its online replicas
 // before and after the move.
@@ -27,22 +27,24 @@ func needOf(c *clusterModel, t *topicModel, p *state.Partition, live, liveAfter 
 	return n
 }
 
-// repairOf returns how urgent a partition's repair is, or nil if it has no replica on a dead broker or log dir.
+// repairOf returns how urgent a partition's repair is, or nil if it needs none. A repair replaces a replica that is
+// on a failed log dir, or on a broker that is down and is being drained.
 func repairOf(c *clusterModel, t *topicModel, p *state.Partition) *schedule.Need {
-	isGone := func(id state.BrokerID) bool {
+	needsReplacement := func(id state.BrokerID) bool {
 		b := c.broker(id)
-		return (b.drains && !b.Alive) || b.replacesFailed(p)
+		isGoneForGood := b.drains && !b.Alive
+		return isGoneForGood || b.replacesFailed(p)
 	}
 	isFullyInSync := len(p.ISR) == len(p.Replicas)
-	if isFullyInSync || !slices.ContainsFunc(p.Target(), isGone) {
+	if isFullyInSync || !slices.ContainsFunc(p.Target(), needsReplacement) {
 		return nil
 	}
 	online, onlineAfterRepair := c.countOnline(p, p.Target()), len(p.Target())
 	return new(needOf(c, t, p, online, onlineAfterRepair))
 }
 
-// awaitSpace notes the partitions whose repair does not fit. This plan leaves them as they are.
-func awaitSpace(t *topicModel, unrepaired []int32) {
+// markAwaitingSpace notes the partitions whose repair does not fit. This plan leaves them as they are.
+func markAwaitingSpace(t *topicModel, unrepaired []int32) {
 	for _, id := range unrepaired {
 		if t.awaitsSpace == nil {
 			t.awaitsSpace = map[int32]bool{}
@@ -51,13 +53,12 @@ func awaitSpace(t *topicModel, unrepaired []int32) {
 	}
 }
 
-// spaceNeededSoon returns how many bytes must be free on a broker whose disk may fill before a large copy ends. That
-// is enough for the writes during the copy, and at least the disk's reserve. It returns 0 if the disk does not fill
-// that soon, or has that much free.
+// spaceNeededSoon returns how many bytes must be free on a broker's disk, so that the disk does not fill during a large
+// copy. The result is at least the disk's reserve. It is 0 if the disk does not fill soon, or has enough free space.
 func spaceNeededSoon(c *clusterModel, id state.BrokerID) int64 {
 	const largeCopyDuration = 2 * time.Hour
 	d := c.forecast().Broker(id)
-	if left, fills := d.FullIn(); !fills || left > runMargin*largeCopyDuration {
+	if fullIn, fills := d.FullIn(); !fills || fullIn > runMargin*largeCopyDuration {
 		return 0
 	}
 	maxNeeded := d.Capacity / 4 // Even a very high write rate asks for no more than this.
@@ -83,7 +84,7 @@ type fillingDisk struct {
 // relieveDisksFirst marks moves as urgent if they keep a disk from filling during the run, and simulates the run again.
 // It marks the smallest moves first, and only as many as the disk needs.
 func (sim *simulation) relieveDisksFirst(c *clusterModel) {
-	horizon := duration(runMargin * sim.Seconds)
+	horizon := cappedDuration(runMargin * sim.Seconds)
 	sim.filling = fillingDisks(c, sim.moves, horizon)
 	if len(sim.filling) == 0 {
 		return
@@ -108,8 +109,8 @@ func (sim *simulation) relieveDisksFirst(c *clusterModel) {
 	sim.Simulation = schedule.Simulate(scheduled, plans.LimitsOf(c.config.Apply), sim.brokers)
 }
 
-// duration converts simulated seconds to a time.Duration of at most state.ForecastPeriod.
-func duration(seconds float64) time.Duration {
+// cappedDuration converts simulated seconds to a time.Duration of at most state.ForecastPeriod.
+func cappedDuration(seconds float64) time.Duration {
 	return time.Duration(min(seconds, state.ForecastPeriod.Seconds())) * time.Second
 }
 
@@ -162,10 +163,11 @@ func (sim *simulation) lateRelief() (late []findings.LateRelief) {
 	}
 	ended := map[*move]time.Duration{}
 	for i, m := range sim.moves {
-		ended[m] = duration(sim.Ended[i])
+		ended[m] = cappedDuration(sim.Ended[i])
 	}
 	for _, d := range sim.filling {
-		var freedBytes, departedWriteRate int64 // Both are sums over the moves that have ended so far.
+		// Go through the moves in the order in which they end. Just before each end, test whether the disk is full.
+		var freedBytes, departedWriteRate int64 // Both are sums over the moves that have ended earlier.
 		isFull := func(at time.Duration) bool {
 			// Producers no longer write to the replicas that have left.
 			notWritten := min(d.WrittenIn(at), departedWriteRate*int64(at.Seconds()))
@@ -174,9 +176,9 @@ func (sim *simulation) lateRelief() (late []findings.LateRelief) {
 		byEnd := func(a, b *move) int { return cmp.Compare(ended[a], ended[b]) }
 		for _, m := range slices.SortedStableFunc(slices.Values(d.moves), byEnd) {
 			if isFull(ended[m]) {
-				isFullAtSecond := func(seconds int) bool { return isFull(duration(float64(seconds))) }
+				isFullAtSecond := func(seconds int) bool { return isFull(cappedDuration(float64(seconds))) }
 				firstFullSecond := sort.Search(int(ended[m].Seconds()), isFullAtSecond)
-				fullIn := duration(float64(firstFullSecond))
+				fullIn := cappedDuration(float64(firstFullSecond))
 				late = append(late, findings.LateRelief{Disk: d.Disk, FullIn: fullIn, RelievedIn: ended[m]})
 				break
 			}
@@ -189,7 +191,7 @@ func (sim *simulation) lateRelief() (late []findings.LateRelief) {
 
 // unrepairedFacts returns the partitions whose repair does not fit, and what would help.
 func unrepairedFacts(c *clusterModel, topics []*topicModel, layouts []*layout) (facts findings.Unrepaired) {
-	var heldByRacks []*topicModel
+	var heldByRacks []*topicModel // These topics have a repair that would fit without their rack rule.
 	for _, t := range topics {
 		for _, id := range slices.Sorted(maps.Keys(t.awaitsSpace)) {
 			tp, p := state.TopicPartition{Topic: t.name, Partition: id}, &t.live.Partitions[id]
@@ -200,7 +202,8 @@ func unrepairedFacts(c *clusterModel, topics []*topicModel, layouts []*layout) (
 			if need.Unwritable {
 				facts.Unwritable = append(facts.Unwritable, tp)
 			}
-			if t.planned() && !slices.Contains(heldByRacks, t) && fitsWithoutRackRule(c, layouts, t, id, missing) {
+			isListed := slices.Contains(heldByRacks, t)
+			if t.planned() && !isListed && fitsWithoutRackRule(c, layouts, t, id, missing) {
 				heldByRacks = append(heldByRacks, t)
 			}
 		}

@@ -14,8 +14,8 @@ func lacksSource(topo *topology, p *state.Partition) bool {
 	return isLost(topo, p) || awaitsFailedDisk(topo, p)
 }
 
-// isLost reports whether no live replica has the data of a partition, and a broker or log dir
-// that had it is dead for good. Moving such a partition would not bring the data back.
+// isLost reports whether a partition has no live leader, and one of its replicas is on a broker or log dir that is
+// dead for good. Moving such a partition would not bring the data back.
 func isLost(topo *topology, p *state.Partition) bool {
 	hasLiveLeader := topo.broker(p.Leader).Alive
 	return !hasLiveLeader && slices.ContainsFunc(p.Target(), func(id state.BrokerID) bool {
@@ -24,8 +24,10 @@ func isLost(topo *topology, p *state.Partition) bool {
 }
 
 // withoutSurplusOffline removes offline replicas from a list that is longer than rf. A replica is offline if its broker
-// does not run, or its disk has failed. With rf = 2 and broker 2 down, [1 2 3] becomes [1 3]. If placement chose
-// the replica to remove, a rack rule could keep broker 2. Kafka would not end that move before the broker is back.
+// does not run, or its disk has failed. With rf = 2 and broker 2 down, [1 2 3] becomes [1 3].
+//
+// This choice is not left to package placement, which might pick [1 2] to satisfy a rack rule. A reassignment to
+// [1 2] could hang until broker 2 is back.
 //
 // Replicas in the fullest site and rack go first. Two kinds of brokers stay in the list: those for which isAwaited
 // returns true, and draining ones, which placement removes anyway. So the result can still be longer than rf.
@@ -41,11 +43,11 @@ func withoutSurplusOffline(
 	for len(list) > rf && slices.ContainsFunc(list, isRemovable) {
 		held := topo.countByDomain(topo.indexes(list))
 		candidates := lists.Filter(list, isRemovable)
-		slices.Reverse(candidates) // Of two replicas in equally full racks, the later one in the list is removed.
-		inFullestRack := slices.MaxFunc(candidates, func(a, b state.BrokerID) int {
+		slices.Reverse(candidates) // MaxFunc picks the first of equals, and a tie should remove the later replica.
+		surplus := slices.MaxFunc(candidates, func(a, b state.BrokerID) int {
 			return topo.compareReplicas(held, topo.broker(a).rackIndex, topo.broker(b).rackIndex)
 		})
-		list = slices.DeleteFunc(list, func(id state.BrokerID) bool { return id == inFullestRack })
+		list = slices.DeleteFunc(list, func(id state.BrokerID) bool { return id == surplus })
 	}
 	return list
 }
@@ -58,5 +60,7 @@ func awaitsFailedDisk(topo *topology, p *state.Partition) bool {
 	if !hasReplicaOnFailedDisk {
 		return false
 	}
-	return !topo.broker(p.Leader).Alive || topo.countOnline(p, p.Target()) == 0
+	hasLiveLeader := topo.broker(p.Leader).Alive
+	isTargetOffline := topo.countOnline(p, p.Target()) == 0 // During a move, the leader can be outside the target.
+	return !hasLiveLeader || isTargetOffline
 }

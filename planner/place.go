@@ -27,8 +27,9 @@ func place(c *clusterModel, topics []*topicModel) (*placement.Solution, *plans.B
 	for _, t := range topics {
 		t.after = unmovedReplicas(c.topology, t)
 	}
-	// The first apply creates the journal topic. Its replicas must not make the next plan move other topics to even
-	// out the load. So the journal is placed alone first, and is placed with the other topics only if it has to move.
+	// The first apply creates the journal topic. The next plan must not move other topics to even out that new load.
+	// So the journal topic counts as load only if its replica lists have to change. To find that out, place it alone.
+	// That sets its field after, which countsAsLoad reads.
 	if i := slices.IndexFunc(topics, func(t *topicModel) bool { return t.isJournal && t.planned() }); i >= 0 {
 		alone := *problem
 		alone.Balance = nil
@@ -50,7 +51,9 @@ func solve(
 	for {
 		placing := lists.Filter(topics, isChosen)
 		for _, t := range placing {
-			t.awaitsRestart = nil // Place waiting partitions too, so that other partitions leave room for them.
+			// Partitions that wait for a restart are placed too, so that other partitions leave room for them.
+			// awaitRestarts postpones them again afterwards.
+			t.awaitsRestart = nil
 		}
 		problem.Topics = make([]placement.Topic, len(placing))
 		lists.InParallel(len(placing), func(i int) {
@@ -109,17 +112,18 @@ func acceptPlacement(c *clusterModel, problem *placement.Problem, t *topicModel,
 	t.noSpace = s.NoSpace
 	t.spared = s.Spared
 	if t.planned() && s.Infeasible != nil {
-		rejectInfeasible(c, problem, t, s.Infeasible)
+		rejectInfeasible(c, problem, t, s.Infeasible) // This adds an error, so the topic is no longer planned.
 	}
 	if !t.changeable() {
 		t.after = unmovedReplicas(c.topology, t)
 		return true
 	}
 	storeReplicaLists(c, t, s.Replicas)
-	if onlyLeadersMove := !t.planned(); onlyLeadersMove {
-		return true
+	if !t.planned() {
+		return true // Only the topic's leaders move.
 	}
-	if again := adjustForWaits(c, t, s.Unrepaired); again {
+	mustPlaceAgain := adjustForWaits(c, t, s.Unrepaired)
+	if mustPlaceAgain {
 		return false
 	}
 	// A check that fails also adds its error to the topic.
@@ -149,23 +153,22 @@ func storeReplicaLists(c *clusterModel, t *topicModel, chosen [][]int16) {
 // are about to be discarded.
 func adjustForWaits(c *clusterModel, t *topicModel, unrepaired []int32) (again bool) {
 	if len(unrepaired) > 0 {
-		awaitSpace(t, unrepaired)
+		markAwaitingSpace(t, unrepaired)
 		return true
 	}
-	if again := leaveCordons(c, t); again {
-		return true
-	}
-	if again := findUrgent(c, t); again {
+	if markLeavingCordons(c, t) || markUrgent(c, t) {
 		return true
 	}
 	awaitRestarts(c, t)
-	return awaitSync(c.topology, t)
+	return markAwaitingSync(c.topology, t)
 }
 
-// leaveCordons finds the partitions that change their brokers, but would keep a replica on a broker that is
-// cordoned for a drain outside of the scope. Kafka 4.4 refuses such lists, so these partitions must leave that
-// broker now. It reports whether the topic must be placed again.
-func leaveCordons(c *clusterModel, t *topicModel) (again bool) {
+// markLeavingCordons marks the partitions that must leave a cordoned broker. It reports whether the topic must be
+// placed again.
+//
+// A plan with a limited scope can leave out a broker's drain, so the cordoned broker keeps its replicas. But Kafka 4.4
+// refuses a list that changes a partition's brokers and keeps a cordoned one. Such a partition must leave it now.
+func markLeavingCordons(c *clusterModel, t *topicModel) (again bool) {
 	isCordonedForDrain := func(id state.BrokerID) bool { return c.broker(id).noNewReplicas && c.broker(id).Cordoned }
 	if !c.scope.Limited {
 		return false
@@ -185,9 +188,9 @@ func leaveCordons(c *clusterModel, t *topicModel) (again bool) {
 	return again
 }
 
-// awaitSync finds the partitions that have a replica in sync now, but would keep only replicas that lag. This plan
-// leaves them as they are. It reports whether the topic must be placed again.
-func awaitSync(topo *topology, t *topicModel) (again bool) {
+// markAwaitingSync finds the partitions that have a replica in sync now, but would keep only replicas that lag. This
+// plan leaves them as they are. It reports whether the topic must be placed again.
+func markAwaitingSync(topo *topology, t *topicModel) (again bool) {
 	for i := range t.livePartitions() {
 		p := &t.live.Partitions[i]
 		isElectable := func(id state.BrokerID) bool { return topo.broker(id).ReplicaState(p).CanLead() }

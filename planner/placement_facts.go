@@ -41,24 +41,21 @@ func placementFacts(
 	for _, l := range withChoiceOfDirs(layouts) {
 		facts.Brokers[l.owner.index].LogDirs = logDirFacts(c, l, p)
 	}
-	var someTopicEvensReplicas, someTopicExcludesBrokers bool
 	for _, t := range topics {
-		for _, at := range t.noSpace {
-			facts.Brokers[at].LacksSpaceFor = append(facts.Brokers[at].LacksSpaceFor, t.name)
+		for _, broker := range t.noSpace {
+			facts.Brokers[broker].LacksSpaceFor = append(facts.Brokers[broker].LacksSpaceFor, t.name)
 		}
 		if !t.planned() {
 			continue
 		}
 		facts.Topics = append(facts.Topics, topicFacts(c, t))
-		if t.rules.EvenReplicas {
-			someTopicEvensReplicas = someTopicEvensReplicas || !t.rules.Passive
-			facts.CopiesByCount = facts.CopiesByCount || hasCopies(t)
-		}
-		if len(t.rules.Eligible) < len(eligible) {
-			someTopicExcludesBrokers = true
-		}
 	}
-	facts.EvensReplicaCounts = someTopicEvensReplicas && !someTopicExcludesBrokers
+	copiesByCount := func(t *topicModel) bool { return t.planned() && t.rules.EvenReplicas && hasCopies(t) }
+	facts.CopiesByCount = slices.ContainsFunc(topics, copiesByCount)
+	// With Passive, the rule EvenReplicas starts no moves by itself.
+	evensReplicas := func(t *topicModel) bool { return t.planned() && t.rules.EvenReplicas && !t.rules.Passive }
+	excludesBrokers := func(t *topicModel) bool { return t.planned() && len(t.rules.Eligible) < len(eligible) }
+	facts.EvensReplicaCounts = slices.ContainsFunc(topics, evensReplicas) && !slices.ContainsFunc(topics, excludesBrokers)
 	required := requiredByDomain(c.topology, topics)
 	for d := range c.namedDomains {
 		members := c.ids(c.brokersWhere(func(b *brokerModel) bool { return c.isIn(b, d) }))
@@ -77,24 +74,26 @@ func remainingTopics(c *clusterModel, topics []*topicModel, b *brokerModel) (rem
 	if !b.drains {
 		return remaining
 	}
-	isMerge := c.scope.ByKeys
+	// If a topic cannot move (t.unmoved), a merge only warns of it. Any other plan has an error for that topic.
+	unmovedIsError := !c.scope.ByKeys
+	isDeclaredDrain := c.config.DeclaredBroker(b.ID).Drain // b.drains is also set for a dead broker.
 	usesBroker := func(replicas []state.BrokerID) bool { return slices.Contains(replicas, b.ID) }
 	for _, t := range topics {
 		if t.isDeleted() || !slices.ContainsFunc(t.after, usesBroker) {
 			continue
 		}
 		if !b.Alive && len(t.awaitsSpace) > 0 {
-			continue // The lack of space has its own finding.
+			continue // The topic's repair does not fit on any disk, which has its own finding.
 		}
 		remaining.All = append(remaining.All, t.name)
 		switch {
-		case len(t.errors) > 0, t.role == roleBroken:
+		case len(t.errors) > 0, t.role == roleBroken, t.unmoved && unmovedIsError:
 			remaining.WithErrors = append(remaining.WithErrors, t.name)
-		case t.unmoved && !isMerge: // Except in a merge, an unmovable topic is reported with an error.
-			remaining.WithErrors = append(remaining.WithErrors, t.name)
-		case t.isExcluded():
+		case t.isExemptFromDrains():
 			// A topic needs no block to leave a dead broker, so the missing block matters only for drain = true.
-			remaining.HasUndeclared = c.config.DeclaredBroker(b.ID).Drain
+			if isDeclaredDrain {
+				remaining.HasUndeclared = true
+			}
 		case t.outOfScope && isHeldByItsBlock(c, t, b):
 			remaining.OutOfScope = append(remaining.OutOfScope, t.name)
 		}
@@ -140,12 +139,9 @@ func stuckPartitions(
 	}
 	if b.drains || len(b.logDirBlocks) > 0 {
 		collect(findings.PinOutOfScope, func(t *topicModel, i int) bool {
-			hasPinOutsideScope := t.role == rolePassive && !t.unmoved && t.isPinned(int32(i))
-			if !hasPinOutsideScope || !stays(t, i) {
-				return false
-			}
-			mustLeave := b.drains || b.evicts(&t.live.Partitions[i])
-			return mustLeave
+			isMovableOutsideScope := t.role == rolePassive && !t.unmoved
+			staysByPin := isMovableOutsideScope && t.isPinned(int32(i)) && stays(t, i)
+			return staysByPin && (b.drains || b.evicts(&t.live.Partitions[i]))
 		})
 	}
 	isBeingEmptied := b.drains || b.noNewReplicas
@@ -176,7 +172,8 @@ func isStuckForUnknownRack(c *clusterModel, t *topicModel, partition int, b *bro
 
 func logDirFacts(c *clusterModel, l *layout, p *plans.Plan) (facts findings.PlacedLogDirs) {
 	for i, d := range l.Dirs {
-		facts.PeakGrowth = append(facts.PeakGrowth, d.Peak()-l.present[i].used)
+		usedNow := l.present[i].used
+		facts.PeakGrowth = append(facts.PeakGrowth, d.Peak()-usedNow)
 	}
 	if l.owner.drainsLogDir() {
 		isOnBroker := func(t state.Topic) bool { return t.HasReplicasOn(l.owner.ID) }
@@ -189,8 +186,8 @@ func logDirFacts(c *clusterModel, l *layout, p *plans.Plan) (facts findings.Plac
 	return facts
 }
 
-// topicFacts returns the partitions of a planned topic that do not end as its rules ask. A leader place is
-// where the topic prefers its leaders, such as a rack.
+// topicFacts returns the partitions of a planned topic that do not end as its rules ask. A leader place, or
+// preferred place, is where the topic prefers its leaders, such as a rack.
 func topicFacts(c *clusterModel, t *topicModel) findings.PlacedTopic {
 	topo := c.topology
 	facts := findings.PlacedTopic{Name: t.name, Rules: t.want, LaggingLeaders: laggingLeaders(topo, t)}
@@ -205,13 +202,15 @@ func topicFacts(c *clusterModel, t *topicModel) findings.PlacedTopic {
 	if !t.outOfScope {
 		lacksPlace := func(i int) bool { return !mayHavePreferredPlace(topo, t, t.after[i]) }
 		facts.WithoutLeaderPlace = t.partitionsWhere(lacksPlace)
-		hasUsableBrokerInPlace := slices.ContainsFunc(topo.brokers, func(b brokerModel) bool {
+		isUsableInPlace := func(b brokerModel) bool {
 			mayBeAllowed := c.allows(t.want, &b) || b.hasUnknownRack()
-			return mayHavePreferredPlace(topo, t, []state.BrokerID{b.ID}) && !b.drains && mayBeAllowed
-		})
-		facts.LeaderPlaceIsClosed = !hasUsableBrokerInPlace
+			mayBeInPlace := mayHavePreferredPlace(topo, t, []state.BrokerID{b.ID})
+			return mayBeInPlace && mayBeAllowed && !b.drains
+		}
+		facts.LeaderPlaceIsClosed = !slices.ContainsFunc(topo.brokers, isUsableInPlace)
 	}
-	// Keeping a replica in the required place can take further moves, which a topic outside of the scope cannot start.
+	// A drain can take a partition's last replica out of the leader place. A topic outside of the scope (rolePassive)
+	// cannot start another move to make up for that.
 	if t.role == rolePassive && t.want.Leaders.Required {
 		for _, a := range t.assignments() {
 			if hasPreferredPlace(topo, t.rules, a.Before) && !mayHavePreferredPlace(topo, t, a.After) {
@@ -262,8 +261,8 @@ func requiredByDomain(topo *topology, topics []*topicModel) []int {
 		}
 		rules := placement.Topic{RackSpread: t.rules.RackSpread, PerRack: t.rules.PerRack}
 		if rules.RackSpread == placement.SpreadDistinct {
-			// A distinct spread sets no minimum for a rack, so there would be nothing to count. An even spread sets
-			// one, and allows the same placements.
+			// With 3 replicas and 3 racks, a distinct spread needs one replica in each rack. But its bounds only say
+			// "at most 1". The bounds of an even spread also say "at least 1", so use those.
 			rules.RackSpread = placement.SpreadEven
 		}
 		unpinned := len(t.after) - len(t.want.Replicas.Pin)

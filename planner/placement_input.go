@@ -8,7 +8,8 @@ import (
 	"ballast/state"
 )
 
-// This file translates brokers, topics and their rules for package placement.
+// This file translates brokers, topics and their rules for package placement. It also decides what placement can
+// change: the topic's rules cannot change a Frozen partition, and the balance block can move a Movable one.
 
 // placementBrokers returns the brokers as placement sees them.
 func placementBrokers(c *clusterModel, topics []*topicModel) []placement.Broker {
@@ -17,7 +18,8 @@ func placementBrokers(c *clusterModel, topics []*topicModel) []placement.Broker 
 	out := make([]placement.Broker, len(c.brokers))
 	for i := range c.brokers {
 		b := &c.brokers[i]
-		// A broker with noNewReplicas is passed as draining, so that it gets none. Partition.Stays keeps those it has.
+		// Placement gives no new replicas to a draining broker, so a broker with noNewReplicas is passed as draining too.
+		// Its present replicas do not move, because they are listed in Partition.Stays.
 		out[i] = placement.Broker{
 			Rack:         b.rackIndex,
 			Alive:        b.Alive,
@@ -65,7 +67,7 @@ func addStorage(c *clusterModel, t *topicModel, partitions []placement.Partition
 	for i := range min(len(t.livePartitions()), len(partitions)) {
 		partitions[i].LogDirs = placementLogDirs(c, &t.live.Partitions[i])
 	}
-	for _, id := range t.unbalanced {
+	for _, id := range t.skipsBalance {
 		partitions[id].Movable = false // The balance block tried to move this partition, but its copies did not fit.
 	}
 	useRegrownSizes(c, t, partitions)
@@ -127,8 +129,8 @@ func newTopicInput(c *clusterModel, t *topicModel, balance *placement.Balance) *
 	if in.siteHasUnusableRack() {
 		in.rules.EvenReplicas = false
 	}
-	// If brokers lack a rack, checkRacks has already rejected a topic that follows its declaration. Any other
-	// topic gets no rack rule here, so that it can still leave draining brokers.
+	// If the rack rule needs a rack that some broker lacks, the topic gets neither that rule nor the balance. It can
+	// then still leave draining brokers. If the topic follows its declaration, checkRacks has already rejected it.
 	if spread, rackless := rackRule(c, in.want); len(rackless) == 0 {
 		in.rules.RackSpread = spread
 		if balanceCanMove(c.config, t) && in.constraint == nil {
@@ -171,9 +173,11 @@ func hasUnknownShares(c *clusterModel, want *config.Topic) bool {
 	return slices.ContainsFunc(c.brokers, hasExtraWeight) && slices.ContainsFunc(c.brokers, restartsInUnknownRack)
 }
 
-// siteHasUnusableRack reports whether the cluster has sites, and a whole rack is unusable for now. The rack may be
-// down, or wait for a drain outside of the scope. Meanwhile, the bounds of the other racks in its site can be wider.
-// Evening out the topic's replicas would then move some to these racks, and a temporary state must not start moves.
+// siteHasUnusableRack reports whether the cluster has sites, and a whole rack is unusable for now. For example, the
+// rack is down, or waits for a drain outside of the scope.
+//
+// The other racks of that site can then hold more replicas, so evening out the topic would move replicas there.
+// But a temporary state must not start moves.
 func (in *topicInput) siteHasUnusableRack() bool {
 	c := in.cluster
 	return len(c.sites) > 0 && slices.ContainsFunc(c.brokers, func(b brokerModel) bool {
@@ -202,8 +206,11 @@ func (in *topicInput) partition(id int) placement.Partition {
 		}
 		p = in.existing(withoutRevertedDrain(in.cluster, in.topic, &live[id]), pinned)
 		if pinned {
-			// A broker with leaders = true gets its pinned leaders back, even if nothing else can change.
-			p.Frozen = p.Frozen && !in.onlyPromotes(&live[id], pin)
+			if p.Frozen && in.onlyPromotes(&live[id], pin) {
+				// The pin only reorders the replicas, so that a broker with leaders = true leads again. That is
+				// allowed even if no replica can move.
+				p.Frozen = false
+			}
 			pin = withAllowedLeader(topo, &live[id], pin)
 		}
 	} else {
@@ -227,11 +234,13 @@ func (in *topicInput) partition(id int) placement.Partition {
 // pinMustWait reports whether an existing partition cannot follow its pin yet. Either the pin needs a broker that is
 // down, or the pin is outside of the scope and does more than a drain or a promotion asks for.
 func (in *topicInput) pinMustWait(id int32, pin []state.BrokerID) bool {
-	if pinWaits(in.cluster.topology, in.topic, id) {
+	if isOnPinWithBrokerDown(in.cluster.topology, in.topic, id) {
 		return true
 	}
 	live := &in.topic.live.Partitions[id]
-	return !in.topic.choosesBrokers(id) && !in.onlyEvacuates(live, pin) && !in.onlyPromotes(live, pin)
+	isInScope := in.topic.choosesBrokers(id)
+	canFollowPin := isInScope || in.onlyEvacuates(live, pin) || in.onlyPromotes(live, pin)
+	return !canFollowPin
 }
 
 // ownBounds returns the bounds that a partition has in place of those of its topic's rack rule, or nil.
@@ -280,7 +289,9 @@ func (in *topicInput) onlyEvacuates(live *state.Partition, pin []state.BrokerID)
 	canStay := func(id state.BrokerID) bool { return !mustLeave(id) }
 	isMerge := in.cluster.scope.ByKeys
 	if isMerge && slices.ContainsFunc(pin, mustLeave) {
-		return false // This partition stays, so that a merge can still move the topic's other partitions.
+		// The pin names a broker that the replica must leave. This partition stays, so that the merge can still move the
+		// topic's other partitions.
+		return false
 	}
 	isUnregistered := func(id state.BrokerID) bool { return in.cluster.broker(id).Unregistered }
 	preferredLeader := before[0]
@@ -308,19 +319,9 @@ func (in *topicInput) existing(live *state.Partition, pinned bool) placement.Par
 	c := in.cluster
 	p := in.startingPoint(live, pinned)
 	waitsForUnknownRack := slices.ContainsFunc(p.Replicas, in.lacksRackOf) && !in.overrulesUnknownRack(live, &p)
-	waitsForRackOrCordon := !pinned && (waitsForUnknownRack || slices.ContainsFunc(p.Replicas, in.staysCordoned))
+	waitsForRackOrCordon := !pinned && (waitsForUnknownRack || slices.ContainsFunc(p.Replicas, in.isBlockingCordon))
 
-	var canChange bool
-	if followsRules := in.topic.choosesOrder() || in.topic.choosesBrokers(live.ID); followsRules {
-		canChange = !waitsForRackOrCordon
-	} else {
-		// The topic's rules start no change here. The partition changes only if a replica must leave its broker.
-		mustLeave := func(at int16) bool { return in.mustLeave(live, c.brokers[at].ID) }
-		canChange = slices.ContainsFunc(p.Replicas, mustLeave)
-	}
-	staysUnregistered := func(at int16) bool { return c.brokers[at].staysUnregistered() }
-	keepsUnregistered := !pinned && slices.ContainsFunc(p.Replicas, staysUnregistered)
-	if !canChange || keepsUnregistered || lacksSource(c.topology, live) {
+	if !in.rulesCanChange(live, p.Replicas, pinned, waitsForRackOrCordon) {
 		p.Frozen = true
 		p.Replicas = c.indexes(unmovedList(c.topology, in.topic, live))
 	}
@@ -330,12 +331,29 @@ func (in *topicInput) existing(live *state.Partition, pinned bool) placement.Par
 	return p
 }
 
+// rulesCanChange reports whether placement can change the replica list of an existing partition, apart from a balance.
+func (in *topicInput) rulesCanChange(live *state.Partition, replicas []int16, pinned, waitsForRackOrCordon bool) bool {
+	c := in.cluster
+	staysUnregistered := func(at int16) bool { return c.brokers[at].staysUnregistered() }
+	keepsUnregistered := !pinned && slices.ContainsFunc(replicas, staysUnregistered)
+	if keepsUnregistered || lacksSource(c.topology, live) {
+		return false
+	}
+	appliesTopicRules := in.topic.choosesOrder() || in.topic.choosesBrokers(live.ID)
+	if appliesTopicRules {
+		return !waitsForRackOrCordon
+	}
+	// The topic's rules start no change here. The partition changes only if a replica must leave its broker.
+	mustLeave := func(at int16) bool { return in.mustLeave(live, c.brokers[at].ID) }
+	return slices.ContainsFunc(replicas, mustLeave)
+}
+
 // stayingReplicas returns the replicas that can stay although their brokers are not eligible.
 func (in *topicInput) stayingReplicas(partition int32, replicas []int16) (staying []int16) {
 	for _, at := range replicas {
 		b := &in.cluster.brokers[at]
 		leavesCordon := b.Cordoned && in.topic.leavesCordons[partition]
-		if in.staysOn(b, partition) && !leavesCordon {
+		if in.staysDueToScope(b, partition) && !leavesCordon {
 			staying = append(staying, at)
 		}
 	}
@@ -362,14 +380,16 @@ func (in *topicInput) startingPoint(live *state.Partition, pinned bool) placemen
 	repair := repairOf(c, in.topic, live)
 	// An urgent partition does not wait for a restarting broker.
 	isUrgent := in.duringRestart && (pinned || repair != nil || in.topic.urgent[live.ID])
-	isAwaited := func(b *brokerModel) bool {
-		isEligibleAfterRestart := !b.Alive && in.rules.IsEligible(b.index) // No other broker that is down is eligible.
+	waitsForRestartOf := func(b *brokerModel) bool {
+		// in.rules.Eligible includes restarting brokers. So a broker that is both down and eligible is restarting.
+		isEligibleAfterRestart := !b.Alive && in.rules.IsEligible(b.index)
 		return !isUrgent && isEligibleAfterRestart
 	}
 	getsDeclaredFactor := in.want.ReplicationFactor > 0 && !pinned && in.topic.changesFactor(live.ID)
 	if getsDeclaredFactor {
 		rf = in.want.ReplicationFactor
-		if fewer := withoutSurplusOffline(c.topology, live, replicas, rf, isAwaited); len(fewer) < len(replicas) {
+		fewer := withoutSurplusOffline(c.topology, live, replicas, rf, waitsForRestartOf)
+		if len(fewer) < len(replicas) {
 			replicas = withAllowedLeader(c.topology, live, fewer)
 		}
 	}
@@ -391,11 +411,11 @@ func (in *topicInput) startingPoint(live *state.Partition, pinned bool) placemen
 	return p
 }
 
-// staysCordoned reports whether a broker is cordoned, and keeps its replicas. Partitions with a replica there must not
-// change, since Kafka refuses new lists that name such a broker.
-func (in *topicInput) staysCordoned(at int16) bool {
+// isBlockingCordon reports whether a broker is cordoned, and keeps its replicas. Partitions with a replica there must
+// not change, since Kafka refuses new lists that name such a broker.
+func (in *topicInput) isBlockingCordon(at int16) bool {
 	b := &in.cluster.brokers[at]
-	// If the cordon is for a drain outside of the scope, the partition can still change: leaveCordons
+	// If the cordon is for a drain outside of the scope, the partition can still change: markLeavingCordons
 	// takes it off that broker.
 	canLeave := b.noNewReplicas && in.topic.startsMoves()
 	return b.Cordoned && !b.drains && !canLeave
@@ -417,9 +437,13 @@ func (in *topicInput) overrulesUnknownRack(live *state.Partition, p *placement.P
 	if in.rules.RackSpread != placement.SpreadEven && in.rules.RackSpread != placement.SpreadNone {
 		return false
 	}
+	if p.Repair != nil {
+		return true
+	}
 	online := in.cluster.countOnline(live, live.Target())
-	added := int(p.RF) - len(live.Target())
-	return p.Repair != nil || needOf(in.cluster, in.topic, live, online, online+added).Unwritable
+	onlineAfter := online + int(p.RF) - len(live.Target())
+	restoresWrites := needOf(in.cluster, in.topic, live, online, onlineAfter).Unwritable
+	return restoresWrites
 }
 
 // mustLeave reports whether a replica must leave its broker even if the topic's own rules start no moves.
@@ -431,9 +455,9 @@ func (in *topicInput) mustLeave(live *state.Partition, id state.BrokerID) bool {
 	return b.drains || b.evicts(live)
 }
 
-// staysOn reports whether a replica stays on a broker that is not eligible, because the declaration that would
+// staysDueToScope reports whether a replica stays on a broker that is not eligible, because the declaration that would
 // move it away is outside of the scope.
-func (in *topicInput) staysOn(b *brokerModel, partition int32) bool {
+func (in *topicInput) staysDueToScope(b *brokerModel, partition int32) bool {
 	if b.noNewReplicas {
 		return true
 	}
@@ -458,10 +482,11 @@ func (in *topicInput) relaxedBounds(p *placement.Partition) []placement.Bound {
 	if len(topo.sites) == 0 || in.rules.RackSpread == placement.SpreadPerRack {
 		return bounds
 	}
-	// A replica that must move anyway should go to the site that has too few. So the sites' bounds are widened only for
-	// the evenest spread that needs no extra copy, unless that spread breaks the bounds above.
+	// A replica that must move anyway should go to the site that has too few. For example, site a has three replicas
+	// and site b has one. If one of the three is drained, it should go to site b, but the bounds above also allow site a.
+	// So take the sites' bounds from the evenest spread that needs no extra copy.
 	evenest := spreadWithFewestMoves(topo, p, eligible)
-	evenestIsAllowed := slices.EqualFunc(bounds, evenest, placement.Bound.Allows)
+	evenestIsAllowed := slices.EqualFunc(bounds, evenest, placement.Bound.Allows) // Each bound allows its count.
 	if evenestIsAllowed {
 		firstSite := topo.domains.NoRack() + 1 // Sites come after the racks among the domains.
 		boundsForEvenest := widenToInclude(strict, evenest)

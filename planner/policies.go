@@ -20,8 +20,8 @@ func CheckPolicies(d *config.Desired, p *plans.Plan, s *state.Snapshot) []diag.D
 		change := &p.Changes[i]
 		isChanged[change.Topic] = true
 		want := d.Topic(change.Topic)
-		// Like Make, skip the update of an undeclared topic. For a plan from another configuration, skip nothing: d
-		// may have only policies and no topics, and then no update would be checked.
+		// Make does not check the update of an undeclared topic. That exemption holds only for a plan made from d.
+		// Otherwise, a configuration with only policies and no topics would exempt every update.
 		isExempt := isOwnPlan && want == nil && change.Action == plans.Update
 		if !isExempt {
 			topics = append(topics, &topicModel{name: change.Topic, live: s.Topic(change.Topic), want: want, change: change})
@@ -41,8 +41,10 @@ func CheckPolicies(d *config.Desired, p *plans.Plan, s *state.Snapshot) []diag.D
 // PolicyCheck names a policy and a declared topic.
 type PolicyCheck struct{ Policy, Topic string }
 
-// FailuresAsDeclared returns the diagnostics of the checks that would fail if their topics already matched their
-// declarations. It skips a check if d lacks its policy, or if its topic is not declared or cannot be created.
+// FailuresAsDeclared simulates applying the declarations of the checks' topics, and then evaluates each check.
+// A check that passes has no diagnostics. A check is skipped if:
+//   - its topic does not exist after the simulation, or is not declared
+//   - its policy is not in d, or does not apply to the topic
 func FailuresAsDeclared(d *config.Desired, s *state.Snapshot, checks []PolicyCheck) map[PolicyCheck][]diag.Diagnostic {
 	if len(checks) == 0 {
 		return nil

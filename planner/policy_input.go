@@ -33,24 +33,24 @@ func addPolicyFailures(c *clusterModel, topics []*topicModel, p *plans.Plan, aft
 }
 
 // isSubjectToPolicies reports whether policies check a topic. They skip topics with errors, and otherwise check:
-//   - every declared topic in the scope,
-//   - any other declared or absent topic that the plan changes, and
-//   - any existing declared topic that inherits a new broker default.
+//   - a declared topic in the scope,
+//   - a topic that the plan changes, if it is declared absent or has a block, even outside of the scope, and
+//   - an existing topic with a block that inherits a new broker default.
 func isSubjectToPolicies(c *clusterModel, t *topicModel, p *plans.Plan) bool {
 	isDeclaredInScope := t.role == roleDeclared
 	hasBlock := c.config.Topic(t.name) != nil
-	inheritsChange := hasBlock && t.live != nil && p.InheritedChange(t.name) != nil
 	hasOwnChange := t.change != nil && (hasBlock || t.role == roleAbsent)
+	inheritsChange := hasBlock && t.live != nil && p.InheritedChange(t.name) != nil
 	return (isDeclaredInScope || hasOwnChange || inheritsChange) && len(t.errors) == 0
 }
 
 // evaluatePolicies returns the diagnostics of all policies for a plan and the given topics. The argument
-// warnings has the plan's diagnostics so far.
+// earlier has the plan's diagnostics so far.
 func evaluatePolicies(
-	c *clusterModel, topics []*topicModel, p *plans.Plan, warnings []diag.Diagnostic, after *state.Snapshot,
+	c *clusterModel, topics []*topicModel, p *plans.Plan, earlier []diag.Diagnostic, after *state.Snapshot,
 ) (out []diag.Diagnostic) {
 	totals := policyPlan(p)
-	allRisks, risksByTopic := riskCodesOf(warnings)
+	allRisks, risksByTopic := riskCodesOf(earlier)
 	totals.Risks = state.NotNil(allRisks)
 	for i := range c.config.Policies {
 		if policy := &c.config.Policies[i]; policy.OfPlan && appliesToPlan(policy, topics, p) {
@@ -140,9 +140,10 @@ func policyEdits(p *plans.Plan) *config.PolicyEdits {
 	}}
 }
 
-// evaluateForTopic returns the diagnostics of a policy for one topic. A failure that the topic had before is only
-// a warning, unless the plan deletes the topic or changes a value that the condition reads. If the topic is
-// outside of the scope and failed before, nothing is reported.
+// evaluateForTopic returns the diagnostics of a policy for one topic. It is lenient with a topic that already
+// failed the policy before the plan:
+//   - If the topic is outside of the scope, nothing is reported.
+//   - If the plan keeps the topic and changes no value that the condition reads, a violation is only a warning.
 func evaluateForTopic(
 	c *clusterModel, t *topicModel, policy *config.Policy, input config.PolicyInput, scope plans.Scope,
 ) []diag.Diagnostic {
@@ -156,13 +157,15 @@ func evaluateForTopic(
 		return nil // A topic outside of the scope must not stop a drain.
 	}
 	isDeleted := input.Change.Action == string(plans.Delete)
+	isOldFailure := failedBefore && !isDeleted
 	for i := range failures {
 		d := &failures[i]
 		isViolation := d.Code == "policy" // Any other code is an error in the policy itself.
+		namesTopic := d.Topic != ""
 		switch {
-		case !isViolation && d.Topic != "":
+		case !isViolation && namesTopic:
 			d.Detail += fmt.Sprintf(" The policy cannot be evaluated for topic %q.", d.Topic)
-		case isViolation && failedBefore && !isDeleted && policy.ReadsTheSame(unchanged, input):
+		case isViolation && isOldFailure && policy.ReadsTheSame(unchanged, input):
 			d.Severity = diag.SeverityWarning
 		}
 	}
@@ -171,22 +174,20 @@ func evaluateForTopic(
 
 // unchangedInput returns the variables of policies for a live topic and a plan without changes.
 func unchangedInput(c *clusterModel, t *topicModel) config.PolicyInput {
-	unchanged := *t
-	unchanged.change = nil
-	return config.PolicyInput{Topic: policyTopic(c, t, t.live), Change: policyChange(&unchanged)}
+	return config.PolicyInput{Topic: policyTopic(c, t, t.live), Change: noPolicyChange(t.live)}
 }
 
-// policyTopic returns the value of the variable "topic" in policies. That is the topic after the plan, or before
-// its deletion.
-func policyTopic(c *clusterModel, t *topicModel, after *state.Topic) config.PolicyTopic {
-	if after == nil {
-		after = orEmpty(t.live)
+// policyTopic returns the value of the variable "topic" in policies, for the given state of the topic. If the plan
+// deletes the topic, shown is nil, and policies see the live topic.
+func policyTopic(c *clusterModel, t *topicModel, shown *state.Topic) config.PolicyTopic {
+	if shown == nil {
+		shown = orEmpty(t.live)
 	}
 	out := config.PolicyTopic{
 		Name:              t.name,
 		Team:              c.config.TeamOf(t.name),
-		Partitions:        len(after.Partitions),
-		ReplicationFactor: after.ReplicationFactor(),
+		Partitions:        len(shown.Partitions),
+		ReplicationFactor: shown.ReplicationFactor(),
 		Keyed:             t.want != nil && t.want.Keyed,
 		Config:            map[string]string{},
 		ReplicasPerRack:   map[string]int{},
@@ -195,19 +196,19 @@ func policyTopic(c *clusterModel, t *topicModel, after *state.Topic) config.Poli
 	if hidesReplicas && t.want != nil {
 		out.ReplicationFactor = c.declaredFactor(t)
 	}
-	for i := range after.Partitions {
-		for _, b := range after.Partitions[i].Target() {
+	for i := range shown.Partitions {
+		for _, b := range shown.Partitions[i].Target() {
 			if rack := c.broker(b).Rack; rack != "" {
 				out.ReplicasPerRack[rack]++
 			}
 		}
 	}
-	for key, v := range after.Config {
+	for key, v := range shown.Config {
 		out.Config[key] = v.Value
 	}
 	// Policies also see the values that the topic inherits.
 	for _, key := range topicconfig.KnownKeys() {
-		if v, ok := c.configs.value(after.Config, key); ok {
+		if v, ok := c.configs.value(shown.Config, key); ok {
 			out.Config[key] = v
 		}
 	}
@@ -215,16 +216,22 @@ func policyTopic(c *clusterModel, t *topicModel, after *state.Topic) config.Poli
 	return out
 }
 
-// policyChange returns the value of the variable "change" in policies.
-func policyChange(t *topicModel) config.PolicyChange {
+// noPolicyChange returns the value of the variable "change" for a topic that stays as it is. live can be nil.
+func noPolicyChange(live *state.Topic) config.PolicyChange {
 	out := config.PolicyChange{Action: "none", ConfigBefore: map[string]string{}}
-	if t.live != nil {
-		out.PartitionsBefore = len(t.live.Partitions)
-		out.ReplicationFactorBefore = t.live.UsualFactor()
-		for key, v := range t.live.Config {
+	if live != nil {
+		out.PartitionsBefore = len(live.Partitions)
+		out.ReplicationFactorBefore = live.UsualFactor()
+		for key, v := range live.Config {
 			out.ConfigBefore[key] = v.Value
 		}
 	}
+	return out
+}
+
+// policyChange returns the value of the variable "change" in policies.
+func policyChange(t *topicModel) config.PolicyChange {
+	out := noPolicyChange(t.live)
 	if t.change == nil {
 		return out
 	}

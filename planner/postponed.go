@@ -35,7 +35,8 @@ func suggestPostponement(c *clusterModel, topics []*topicModel, p *plans.Plan, s
 	for _, m := range sim.moves {
 		canWait := causesThatCanWait(c, m)
 		causes = append(causes, canWait...)
-		hasUrgentCopy := len(canWait) < len(m.To) // There is one cause for each copy that can wait.
+		copies, copiesThatCanWait := len(m.To), len(canWait) // There is one cause for each copy that can wait.
+		hasUrgentCopy := copiesThatCanWait < copies
 		if m.IsRepair() && m.Space() > 0 && hasUrgentCopy {
 			hasUrgent = true
 		}
@@ -43,8 +44,8 @@ func suggestPostponement(c *clusterModel, topics []*topicModel, p *plans.Plan, s
 	if !hasUrgent {
 		return postponement{}
 	}
-	// If a topic is postponed, new broker defaults are postponed too. They may be safe only once that topic has
-	// more replicas, or its own override.
+	// If a topic is postponed, new broker defaults are postponed too. For example, a higher min.insync.replicas can
+	// stop the writes of a topic that still waits for more replicas.
 	isTopic := func(address plans.Address) bool {
 		_, ok := address.Topic()
 		return ok
@@ -54,8 +55,8 @@ func suggestPostponement(c *clusterModel, topics []*topicModel, p *plans.Plan, s
 			causes = append(causes, plans.EntityAddress(change.Entity))
 		}
 	}
-	sortedCauses := plans.Only(causes...).Addresses
-	return postponement{addresses: sortedCauses, refusal: errs[0]}
+	slices.Sort(causes)
+	return postponement{addresses: slices.Compact(causes), refusal: errs[0]}
 }
 
 func (w postponement) has(address plans.Address) bool {
@@ -78,9 +79,10 @@ func (w postponement) narrow(scope plans.Scope, d *config.Desired, s *state.Snap
 			keys = append(keys, lists.Filter(urgentKeys(b), scope.HasKey)...)
 		}
 	}
-	narrow := plans.OnlyKeys(keys, slices.DeleteFunc(addresses, w.has)...)
-	narrow.ByKeys, narrow.Unmoved = scope.ByKeys, scope.Unmoved
-	return narrow
+	addresses = slices.DeleteFunc(addresses, w.has)
+	narrowed := plans.OnlyKeys(keys, addresses...)
+	narrowed.ByKeys, narrowed.Unmoved = scope.ByKeys, scope.Unmoved
+	return narrowed
 }
 
 // urgentKeys returns the keys of a broker's demotion and of its dead log dirs.
@@ -102,11 +104,11 @@ func (w postponement) report(p *plans.Plan, requested plans.Scope, r *diagnostic
 		return
 	}
 	const reason = "it must wait for more disk space"
+	narrowed := p.Scope
 	for _, address := range w.addresses {
-		// p.Scope is still the narrowed scope, so these are the requested keys that were postponed.
-		keys := lists.Filter(requested.KeysOf(address), func(k plans.Key) bool { return !p.Scope.HasKey(k) })
+		keys := lists.Filter(requested.KeysOf(address), func(k plans.Key) bool { return !narrowed.HasKey(k) })
 		if len(keys) == 0 {
-			keys = []plans.Key{{Address: address}}
+			keys = []plans.Key{{Address: address}} // No single key was left out, so report the whole address.
 		}
 		for _, key := range keys {
 			p.Unmet = append(p.Unmet, plans.Unmet{Key: key, State: plans.Blocked, Reason: reason})

@@ -24,8 +24,9 @@ func rackRule(c *clusterModel, want *config.Topic) (rule placement.RackSpread, r
 		return placement.SpreadEven, c.withoutRack(c.eligible(want))
 	case config.SpreadDistinct:
 		return placement.SpreadDistinct, c.withoutRack(c.eligible(want))
-	case config.SpreadDefault: // The default is an even spread, unless no live broker has a rack.
+	case config.SpreadDefault: // See below.
 	}
+	// The default is an even spread, unless no live broker has a rack.
 	alive := c.brokersWhere(func(b *brokerModel) bool { return b.Alive })
 	rackless = c.withoutRack(alive)
 	if len(rackless) == len(alive) {
@@ -47,8 +48,8 @@ func boundsOf(topo *topology, t *topicModel, p *placement.Partition, rf int, ext
 	}
 	eligibleIn := t.eligibleIn
 	if len(p.Lost) > 0 || len(extra) > 0 || p.Urgent {
-		// The topic's counts do not apply, because this partition can use other brokers than the rest.
-		// For example, an urgent partition cannot wait for a broker that restarts.
+		// This partition can have more or fewer eligible brokers than its topic, so count them again.
+		// For example, an urgent partition can use only the brokers that are alive.
 		eligible := slices.Concat(topo.eligibleFor(p, t.rules), extra)
 		eligibleIn = topo.countByDomain(slices.DeleteFunc(eligible, p.IsDropped))
 	}

@@ -48,22 +48,24 @@ func checkConfigKeys(c *clusterModel, t *topicModel, r *diagnostics) {
 	}
 }
 
-// seemsToLack reports whether this cluster probably lacks a config that only some releases of Kafka have. Package
-// config already warns of the keys that no release has.
+// seemsToLack reports whether this cluster probably lacks a config that only some releases of Kafka have.
+//   - A key of the current release seems to be missing if the snapshot's topics show other keys, but not this one.
+//   - A key that Kafka has removed seems to be missing if the cluster has no default for it.
+//   - For any other key, the result is false. Package config already warns of such keys.
 func seemsToLack(c *clusterModel, key string) bool {
 	if _, inCurrentRelease := topicconfig.KnownKey(key); inCurrentRelease {
 		shown := c.shownKeys()
 		return shown != nil && !slices.Contains(shown, key)
 	}
-	// An older cluster can still have a key that Kafka has since removed. A default for the key would show that.
 	_, inherited := c.configs.inheritance.Inherited(key)
 	return topicconfig.IsRemovedKey(key) && !inherited
 }
 
 // checkConfigConflicts reports changes after which a topic's configs do not fit together, or do not fit the
-// cluster. It checks only the final configs, although apply can change some before the topic's moves and others
-// afterwards. That is enough, since only retention keys ([state.IsRetentionKey]) can conflict, and they always
-// change together.
+// cluster.
+//
+// Checking the final configs is enough. Only retention keys ([state.IsRetentionKey]) can conflict with each other,
+// and apply changes those keys together.
 func checkConfigConflicts(c *clusterModel, t *topicModel) {
 	changes := c.configs.changes(t)
 	if len(changes) == 0 {
@@ -77,9 +79,9 @@ func checkConfigConflicts(c *clusterModel, t *topicModel) {
 			conflict.Advice)
 	}
 	for _, k := range changes {
-		info, exists := topicconfig.KnownKey(k.Name)
+		info, isKnownKey := topicconfig.KnownKey(k.Name)
 		value, isSet := t.want.Config[k.Name]
-		isBelowKafka4Min := exists && isSet && topicconfig.NeedsKafka3(k.Name, value)
+		isBelowKafka4Min := isKnownKey && isSet && topicconfig.NeedsKafka3(k.Name, value)
 		if isBelowKafka4Min && runsKafka4(c.snapshot) {
 			t.reject("invalid_config_value", t.source("config."+k.Name),
 				fmt.Sprintf("Invalid value for config %q of topic %q", k.Name, t.name),
@@ -109,7 +111,7 @@ func checkRefusal(t *topicModel, refusal error) {
 }
 
 // checkCollisions refuses new topics whose names differ from that of an existing one only in '.' and
-// '_'. Kafka refuses them, since their metrics would have the same name (Topic.hasCollision).
+// '_'. Kafka refuses them, since their metrics would have the same name (see Topic.hasCollision in Kafka).
 func checkCollisions(c *clusterModel, topics []*topicModel) {
 	isNew := func(t *topicModel) bool { return t.live == nil && t.role == roleDeclared }
 	if !slices.ContainsFunc(topics, isNew) {

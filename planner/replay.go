@@ -19,8 +19,8 @@ type replay struct {
 	configs  configResolver
 	// changed has a copy of each topic that a step has changed, and nil for a deleted topic.
 	changed map[string]*state.Topic
-	// beforeDemotion has each demoted partition's list before the demotion. A later step can still have that list as
-	// its Move.Before, so the method apply accepts it as well as the present list.
+	// beforeDemotion has the replica list that each demoted partition had before its demotion. The Move.Before of a
+	// later step may be either this old list or the present one.
 	beforeDemotion map[state.TopicPartition][]state.BrokerID
 }
 
@@ -173,8 +173,9 @@ func (r *replay) setReplicas(p *state.Partition, on []state.BrokerID) {
 	p.Removing = nil
 	p.ELR = nil
 	isDown := func(b state.BrokerID) bool { return !r.topology.broker(b).Alive }
-	if len(p.Offline) > 0 || slices.ContainsFunc(on, isDown) {
-		p.ISR = r.topology.online(p, on)
+	mayHaveOfflineReplicas := len(p.Offline) > 0 || slices.ContainsFunc(on, isDown)
+	if mayHaveOfflineReplicas {
+		p.ISR = r.topology.online(p, on) // A replica that was offline before the move stays offline.
 		p.Offline = state.Without(on, p.ISR)
 	}
 	if len(p.ISR) == 0 {
@@ -184,10 +185,11 @@ func (r *replay) setReplicas(p *state.Partition, on []state.BrokerID) {
 	}
 }
 
-// snapshotAfter applies the steps of a plan, and returns the cluster after it.
+// snapshotAfter applies the steps of a plan, and returns the cluster after it. It does not verify the plan, so it
+// ignores the problems that apply reports. For example, a step that is already done has such a problem.
 func (r *replay) snapshotAfter(p *plans.Plan) *state.Snapshot {
 	for i := range p.Steps {
-		r.apply(&p.Steps[i]) // A problem only means that the step is already done.
+		r.apply(&p.Steps[i])
 	}
 	return r.complete(p)
 }

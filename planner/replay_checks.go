@@ -38,8 +38,8 @@ func checkSteps(replayed *replay, steps []plans.Step) (violations []violation) {
 			}
 		}
 	}
-	// A drop below min ISR is a violation only if a later step ends it, since the steps are then in the wrong order.
-	// If the partition stays below min ISR, the configuration has asked for that.
+	// If a partition is still below min ISR after the last step, the configuration has asked for that. If the
+	// partition has recovered, the steps are in the wrong order.
 	for _, d := range belowMinISR {
 		isRestoredLater := replayed.isrSizes(d.step.Topic).meetsMinISR(d.partition)
 		if isRestoredLater {

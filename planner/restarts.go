@@ -31,9 +31,9 @@ func needsRackOf(topo *topology, t *topicModel, b *brokerModel) bool {
 	return b.hasUnknownRack() && len(topo.racks) > 0 && !ignoresRacks
 }
 
-// findUrgent finds the partitions whose change needs a restarting broker, but cannot wait for it. It reports
-// whether the topic must be placed again.
-func findUrgent(c *clusterModel, t *topicModel) (again bool) {
+// markUrgent adds to t.urgent the partitions whose change needs a restarting broker, but cannot wait for it. It
+// reports whether the topic must be placed again.
+func markUrgent(c *clusterModel, t *topicModel) (again bool) {
 	for id := range neededRestarts(c, t) {
 		if !t.rules.Partitions[id].Urgent && cannotWait(c, t, &t.live.Partitions[id]) {
 			if t.urgent == nil {
@@ -47,8 +47,9 @@ func findUrgent(c *clusterModel, t *topicModel) (again bool) {
 }
 
 // cannotWait reports whether a partition's change cannot wait for a restarting broker. That is so in four cases:
-//   - The change only removes replicas, and all the remaining ones are down.
-//   - The change only removes replicas, leaves just one, and the present preferred leader is down.
+//   - The change adds no replica, and keeps only brokers that are down. Example: [1 2] -> [1] while 1 restarts.
+//   - The change adds no replica and keeps one live broker, while the preferred leader is down.
+//     Example: [1 2] -> [2] while 1 restarts.
 //   - The change adds a replica, and restores writes.
 //   - The change adds a replica, and moves data off a nearly full disk.
 func cannotWait(c *clusterModel, t *topicModel, p *state.Partition) bool {
@@ -67,7 +68,8 @@ func cannotWait(c *clusterModel, t *topicModel, p *state.Partition) bool {
 	}
 	kept := state.Without(after, added)
 	onlineAfter := c.countOnline(p, kept) + len(added)
-	restoresWrites := needOf(c, t, p, c.countOnline(p, before), onlineAfter).Unwritable
+	need := needOf(c, t, p, c.countOnline(p, before), onlineAfter)
+	restoresWrites := need.Unwritable // needOf sets Unwritable only if the change is a repair.
 	return restoresWrites || slices.ContainsFunc(state.Without(before, after), relievesFullDisk)
 }
 
@@ -111,14 +113,14 @@ func needsBroker(topo *topology, t *topicModel, p *state.Partition, b *brokerMod
 	isInShorterList := isInNew && len(after) < len(before)
 	switch {
 	case t.rules.Partitions[p.ID].Urgent:
-		// An urgent partition copies only to live brokers, so a change with a copy never waits. A change without a copy
-		// waits if it shortens the list and keeps the restarting broker.
+		// An urgent partition was already placed again, and copies only to live brokers. It still has to wait if the
+		// change only removes replicas, and keeps the restarting broker.
 		addsNoReplica := state.CountWithout(after, before) == 0
 		return isInShorterList && addsNoReplica
 	case getsCopy, isInShorterList:
 		return true
 	case isInOld && !topo.broker(p.Leader).Alive:
-		return true // There is nothing to copy from.
+		return true // The partition has no live leader to copy from.
 	}
 	// The only other reason to wait is that the broker's rack is unknown.
 	if !needsRackOf(topo, t, b) {
@@ -128,8 +130,11 @@ func needsBroker(topo *topology, t *topicModel, p *state.Partition, b *brokerMod
 		// The broker could be in any rack, so the change waits if any rack or site would gain or lose a replica.
 		return !slices.Equal(topo.countByDomain(topo.indexes(before)), topo.countByDomain(topo.indexes(after)))
 	}
+	if t.rules.RackSpread == placement.SpreadPerRack {
+		return false // The topic declares its replicas per rack, so it does not try to span more racks.
+	}
 	// If the new list spans too few racks, the change waits: the broker may be in a rack that the list lacks.
-	return t.rules.RackSpread != placement.SpreadPerRack && costsRack(topo, before, after)
+	return costsRack(topo, before, after)
 }
 
 // costsRack reports whether a new list spans fewer racks than it could: it loses a rack, or adds a replica without

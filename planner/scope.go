@@ -1,7 +1,6 @@
 package planner
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -48,8 +47,8 @@ func declaredAddresses(d *config.Desired, s *state.Snapshot) (all []plans.Addres
 	return slices.Compact(all)
 }
 
-// ScopeOf returns the scope that Make uses: o.Scope, with the addresses that o.Targets
-// match. It also returns an error for each target that matches nothing.
+// ScopeOf returns the scope that Make uses. Without targets, that is o.Scope. With targets, the scope has what they
+// match, and the Addresses and Unmoved of o.Scope. ScopeOf also returns an error for each target that matches nothing.
 func ScopeOf(d *config.Desired, s *state.Snapshot, o Options) (plans.Scope, []diag.Diagnostic) {
 	if len(o.Targets) == 0 {
 		return o.Scope, nil
@@ -98,6 +97,13 @@ func addressesMatching(declared []plans.Address, globs []string) []plans.Address
 // suggestTarget returns a question such as "Did you mean topic.orders? ", or "". It first tries the target with
 // each prefix of an address, and then looks for a typo.
 func suggestTarget(d *config.Desired, declared []plans.Address, target string) string {
+	// The prefixes are sorted, and "topic." is the last one. Most targets are topics, so start at the end.
+	for _, prefix := range slices.Backward(plans.TargetPrefixes()) {
+		globs, err := d.ExpandTargets([]string{prefix + target})
+		if err == nil && len(addressesMatching(declared, globs)) > 0 {
+			return "Did you mean " + phrase.ShellWord(prefix+target) + "? "
+		}
+	}
 	var known []string
 	for _, team := range d.Teams {
 		known = append(known, team.Address())
@@ -106,14 +112,11 @@ func suggestTarget(d *config.Desired, declared []plans.Address, target string) s
 		known = append(known, string(address))
 	}
 	known = lists.SortedUnique(known)
-	// Go backward, to try the most likely prefix first: "topic." sorts last.
-	for _, prefix := range slices.Backward(plans.TargetPrefixes()) {
-		globs, err := d.ExpandTargets([]string{prefix + target})
-		if err == nil && len(addressesMatching(declared, globs)) > 0 {
-			return "Did you mean " + phrase.ShellWord(prefix+target) + "? "
-		}
+	const unquoted = "%s"
+	if question := phrase.DidYouMeanAs(unquoted, target, known); question != "" {
+		return question
 	}
-	return cmp.Or(phrase.DidYouMeanAs("%s", target, known), phrase.DidYouMeanAs("%s", "topic."+target, known))
+	return phrase.DidYouMeanAs(unquoted, "topic."+target, known)
 }
 
 // DiagnosticsIn returns the diagnostics of a configuration that matter to a plan with a scope.
@@ -125,8 +128,10 @@ func DiagnosticsIn(scope plans.Scope, d *config.Desired, diags []diag.Diagnostic
 	})
 }
 
-// affectedBy returns the addresses whose errors stop a plan with a limited scope. These are the scope's own
-// addresses and their teams. For a team's principal, they also include the same principal's block in the top folder.
+// affectedBy returns the addresses whose errors stop a plan with a limited scope:
+//   - each address in the scope,
+//   - for a principal, also its block in the top folder, which belongs to no team,
+//   - the team of each address.
 func affectedBy(d *config.Desired, scope plans.Scope) plans.Scope {
 	if d == nil || !scope.Limited {
 		return scope
@@ -156,7 +161,7 @@ func warnPartial(c *clusterModel, topics []*topicModel, p *plans.Plan, r *diagno
 	}
 	staysUndrained := func(b *brokerModel) bool {
 		isOnBroker := func(t *topicModel) bool { return t.live != nil && t.live.HasReplicasOn(b.ID) }
-		// A broker whose drain is outside of the scope has noNewReplicas set.
+		// A drain outside of the scope sets noNewReplicas. A log_dir block can set it too.
 		return b.noNewReplicas && slices.ContainsFunc(topics, isOnBroker)
 	}
 	if undrained := c.brokersWhere(staysUndrained); len(undrained) > 0 {

@@ -8,33 +8,33 @@ import (
 	"ballast/planner/plans"
 )
 
-// This file limits a plan to the keys of its scope. A key is one setting, such as a topic's retention.ms, and a
-// merge has the keys that its commits changed. All other settings keep their live values, even in a topic that
-// changes.
+// This file limits a plan to the keys of its scope. A key is one setting, such as a topic's retention.ms. After a
+// git merge, for example, the scope has the keys that the merged commits changed. All other settings keep their live
+// values, even in a topic that changes.
 
 // topicKeys says which settings of an existing topic a plan can change, if its scope is limited to keys.
 // topicModel.keys is nil if there is no such limit.
 type topicKeys struct {
 	// configs has the names of the configs in the scope.
 	configs map[string]bool
-	// factor has the partitions that get the declared replication factor.
-	factor map[int32]bool
-	// replicas and leaders are set if the scope has the topic's block of that name.
+	// factorPartitions has the partitions that get the declared replication factor.
+	factorPartitions map[int32]bool
+	// replicas is set if the topic's replicas block is in the scope. leaders is the same for its leaders block.
 	replicas, leaders bool
 }
 
-// limitToKeys removes the settings that are outside of the scope from a topic's declaration. A new topic keeps all
-// its settings.
+// limitToKeys removes the settings that are outside of the scope from a topic's declaration. It records the
+// remaining settings in t.keys. A new topic keeps all its settings.
 func limitToKeys(scope plans.Scope, t *topicModel) {
 	if scope.HasAll(plans.TopicAddress(t.name)) || !t.followsDeclaration() || t.live == nil {
 		return
 	}
 	has := func(field plans.Field, item string) bool { return scope.HasKey(plans.TopicKey(t.name, field, item)) }
 	t.keys = &topicKeys{
-		configs:  map[string]bool{},
-		factor:   map[int32]bool{},
-		replicas: has(plans.FieldReplicas, ""),
-		leaders:  has(plans.FieldLeaders, ""),
+		configs:          map[string]bool{},
+		factorPartitions: map[int32]bool{},
+		replicas:         has(plans.FieldReplicas, ""),
+		leaders:          has(plans.FieldLeaders, ""),
 	}
 	for _, key := range scope.KeysOf(plans.TopicAddress(t.name)) {
 		if key.Field == plans.FieldConfig {
@@ -44,7 +44,7 @@ func limitToKeys(scope plans.Scope, t *topicModel) {
 	hasFactorOfWholeTopic := has(plans.FieldReplicationFactor, "")
 	for _, p := range t.live.Partitions {
 		if hasFactorOfWholeTopic || has(plans.FieldReplicationFactor, strconv.Itoa(int(p.ID))) {
-			t.keys.factor[p.ID] = true
+			t.keys.factorPartitions[p.ID] = true
 		}
 	}
 	want := *t.want
@@ -54,10 +54,10 @@ func limitToKeys(scope plans.Scope, t *topicModel) {
 	if !has(plans.FieldPartitions, "") {
 		want.Partitions = 0
 	}
-	if len(t.keys.factor) == 0 {
+	if len(t.keys.factorPartitions) == 0 {
 		want.ReplicationFactor = 0
 	}
-	onlyLeadersMove := t.keys.leaders && !t.keys.replicas && len(t.keys.factor) == 0
+	onlyLeadersMove := t.keys.leaders && !t.keys.replicas && len(t.keys.factorPartitions) == 0
 	if onlyLeadersMove {
 		want.Replicas.Balance = config.BalanceKeep // A change of the leaders block must not even out the replicas.
 	}
@@ -69,7 +69,7 @@ func (t *topicModel) changesConfig(name string) bool { return t.keys == nil || t
 
 // changesFactor reports whether an existing partition gets the declared replication factor, if there is one.
 func (t *topicModel) changesFactor(partition int32) bool {
-	return t.keys == nil || t.keys.factor[partition]
+	return t.keys == nil || t.keys.factorPartitions[partition]
 }
 
 // startsMoves reports whether the topic's own declaration can change existing partitions.
@@ -77,17 +77,18 @@ func (t *topicModel) startsMoves() bool {
 	if !t.followsDeclaration() {
 		return false
 	}
-	return t.keys == nil || t.keys.replicas || t.keys.leaders || len(t.keys.factor) > 0
+	return t.keys == nil || t.keys.replicas || t.keys.leaders || len(t.keys.factorPartitions) > 0
 }
 
-// choosesOrder reports whether the topic's rules decide the leaders of its existing partitions.
+// choosesOrder reports whether the topic's rules decide the order of the replicas in its existing partitions.
+// The first replica is the preferred leader.
 func (t *topicModel) choosesOrder() bool {
 	return t.followsDeclaration() && (t.keys == nil || t.keys.replicas || t.keys.leaders)
 }
 
 // choosesBrokers reports whether the topic's rules decide the brokers of an existing partition.
 func (t *topicModel) choosesBrokers(partition int32) bool {
-	return t.followsDeclaration() && (t.keys == nil || t.keys.replicas || t.keys.factor[partition])
+	return t.followsDeclaration() && (t.keys == nil || t.keys.replicas || t.keys.factorPartitions[partition])
 }
 
 // grows reports whether the plan adds partitions to the topic, or creates it.

@@ -10,7 +10,7 @@ import (
 )
 
 // This file builds the models for a plan with a scope. Declarations outside of the scope start no change, but the
-// plan still does nothing against them.
+// plan still respects them. For example, it puts no new replica on a broker whose drain is outside of the scope.
 
 // newScopedModel returns the cluster and its topics as a plan with a scope sees them.
 func newScopedModel(d *config.Desired, s *state.Snapshot, scope plans.Scope) (*clusterModel, []*topicModel) {
@@ -23,9 +23,8 @@ func newScopedModel(d *config.Desired, s *state.Snapshot, scope plans.Scope) (*c
 	topics := selectTopics(c.config, s)
 	for _, t := range topics {
 		t.unmoved = scope.IsUnmoved(t.name)
-		// If a topic cannot move, the plan skips all of its settings, because some can depend on a move. For example, a
-		// higher min ISR can need the replicas that a higher replication factor would add. A merge checks each setting
-		// separately, so it still plans those that need no move.
+		// A setting can depend on a move. For example, a higher min ISR can need more replicas. So a topic that cannot
+		// move keeps all of its settings. A merge is the exception, because it checks each setting separately.
 		isMerge := scope.ByKeys
 		skipsAllSettings := t.unmoved && !isMerge
 		if !scope.Has(plans.TopicAddress(t.name)) || skipsAllSettings {
@@ -69,7 +68,8 @@ func withinScope(d *config.Desired, scope plans.Scope) *config.Desired {
 // excludeFromScope keeps a topic's own declaration from starting any change. Drains and the balance block can
 // still move its replicas, within its rules.
 func excludeFromScope(c *clusterModel, t *topicModel) {
-	if !t.followsDeclaration() && t.role != roleAbsent {
+	canStartChange := t.followsDeclaration() || t.role == roleAbsent
+	if !canStartChange {
 		return
 	}
 	t.outOfScope = true
@@ -78,14 +78,9 @@ func excludeFromScope(c *clusterModel, t *topicModel) {
 		t.role = roleBroken
 		return
 	}
-	isOnBrokerInScope := slices.ContainsFunc(c.config.Brokers, func(b config.Broker) bool {
-		// A replica that is already leaving counts, so that the plan waits for its move.
-		isOnBroker := func(p state.Partition) bool { return slices.Contains(p.Replicas, b.ID) }
-		return c.scope.Has(plans.BrokerAddress(b.ID)) && slices.ContainsFunc(t.livePartitions(), isOnBroker)
-	})
-	canBeMoved := isOnBrokerInScope || c.config.Balance != nil
+	canBeMoved := isOnBrokerInScope(c, t) || c.config.Balance != nil
 	switch {
-	case t.live == nil, !canBeMoved:
+	case t.live == nil || !canBeMoved:
 		t.role = roleUnmanaged
 		t.want = nil
 	case t.role == roleAbsent: // This plan does not delete the topic, so a drain must move it.
@@ -99,4 +94,16 @@ func excludeFromScope(c *clusterModel, t *topicModel) {
 		t.role = rolePassive
 		t.want = &rules
 	}
+}
+
+// isOnBrokerInScope reports whether a topic has a replica on a broker whose block is in the scope. A replica that is
+// already leaving counts, so that the plan waits for its move.
+func isOnBrokerInScope(c *clusterModel, t *topicModel) bool {
+	for _, b := range c.config.Brokers {
+		isOnBroker := func(p state.Partition) bool { return slices.Contains(p.Replicas, b.ID) }
+		if c.scope.Has(plans.BrokerAddress(b.ID)) && slices.ContainsFunc(t.livePartitions(), isOnBroker) {
+			return true
+		}
+	}
+	return false
 }

@@ -17,8 +17,9 @@ import (
 
 // This file handles a -target that names one setting, such as topic.orders:retention.ms.
 
-// settingsMatching returns the keys that match the target ADDRESS:SETTING. Both parts are globs. Only topics that
-// exist and are declared have settings, so such a target neither creates nor deletes a topic.
+// settingsMatching returns the keys that match the target ADDRESS:SETTING. Both parts are globs, but only
+// an exact ADDRESS matches the broker defaults. Only topics that exist and are declared have settings, so such a
+// target neither creates nor deletes a topic.
 func settingsMatching(d *config.Desired, s *state.Snapshot, address, setting string) (keys []plans.Key) {
 	if setting == "min_insync_replicas" {
 		setting = state.MinISRConfig
@@ -39,7 +40,8 @@ func settingsMatching(d *config.Desired, s *state.Snapshot, address, setting str
 }
 
 // settingsOf returns the keys of a topic's attributes, and of its live and declared configs. If targetSetting is one of
-// Kafka's topic configs, its key is included too. A target then still matches after its override was reset.
+// Kafka's topic configs, its key is included too. So -target topic.orders:retention.ms still matches after an
+// apply has removed that override.
 func settingsOf(t *topicModel, targetSetting string) (keys []plans.Key) {
 	for _, field := range plans.TopicAttributes {
 		keys = append(keys, plans.TopicKey(t.name, field, ""))
@@ -69,7 +71,7 @@ func missingTargetForMinISR(c *clusterModel, t *topicModel, factor, minISR int) 
 	}
 	declaredMinISR, err := strconv.Atoi(block.Config[state.MinISRConfig])
 	declaresMinISR := err == nil
-	isFactorInScope := len(t.keys.factor) > 0
+	isFactorInScope := len(t.keys.factorPartitions) > 0
 	switch {
 	case !isFactorInScope && block.ReplicationFactor >= minISR:
 		return plans.TopicKey(t.name, plans.FieldReplicationFactor, "").Target()
@@ -79,9 +81,9 @@ func missingTargetForMinISR(c *clusterModel, t *topicModel, factor, minISR int) 
 	return ""
 }
 
-// checkPartialLosses refuses a -target that deletes records, but applies only some of the retention configs that
-// differ. allow_data_loss covers the declared configs together, and a mix of live and declared values can delete more.
-// A merge makes its own check.
+// checkPartialLosses refuses a change that deletes records if -target leaves out another retention config that differs.
+// For example, retention.ms is targeted, and retention.bytes is not as declared either. allow_data_loss covers the
+// declared values together. A mix of live and declared values can delete more.
 func checkPartialLosses(d *config.Desired, s *state.Snapshot, p *plans.Plan, r *diagnostics) {
 	refuse := func(other plans.Key, at diag.Source) {
 		r.failAbout(other.Address, plans.ValueUnsafe, at,
@@ -100,14 +102,16 @@ func checkPartialLosses(d *config.Desired, s *state.Snapshot, p *plans.Plan, r *
 		}
 	}
 	for _, c := range lists.Filter(p.Values, func(c plans.ValueChange) bool { return c.LosesData() }) {
-		var whole plans.Plan // Its scope is unlimited, so it gets all differences of the block.
-		addValueChange(&whole, s, d.ValueBlock(c.Entity), "")
-		for e := range whole.Edits() {
+		// Plan the block again without -target, to find all its differences.
+		var untargeted plans.Plan
+		const noCause = ""
+		addValueChange(&untargeted, s, d.ValueBlock(c.Entity), noCause)
+		for e := range untargeted.Edits() {
 			if p.Scope.HasKey(e.Key) {
 				continue
 			}
-			topicConfig := c.Kind().Key(e.Item).Topic // Topics inherit log.retention.ms as retention.ms, for example.
-			if state.IsRetentionKey(topicConfig) {
+			inheritedAs := c.Kind().Key(e.Item).Topic // For example, topics inherit log.retention.ms as retention.ms.
+			if state.IsRetentionKey(inheritedAs) {
 				refuse(e.Key, c.Source)
 			}
 		}

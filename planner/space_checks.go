@@ -66,18 +66,22 @@ func orderForSpace(c *clusterModel, topics []*topicModel, layouts []*layout) *di
 	return disks
 }
 
-// leaveOutBlocked marks the moves that the next placement must do without, and reports whether it marked any. Only
-// repairs and the balance can be done in part:
-//   - A move for the balance that never fits, or that overfills a log dir, goes into topicModel.unbalanced.
+// leaveOutBlocked marks the moves to leave out of the plan, and reports whether it marked any. If so, planTopics places
+// the replicas again. Only two kinds of moves can be left out:
+//   - A move for the balance that never fits, or that overfills a log dir, goes into topicModel.skipsBalance.
 //   - A repair that never fits goes into topicModel.awaitsSpace, unless the partition is pinned.
 func (d *diskPlan) leaveOutBlocked(c *clusterModel, topics []*topicModel) (marked bool) {
 	copiesForBalance := func(t *topicModel, partition int32) bool { return t.balanced[partition].Copies > 0 }
+	needsRepair := func(t *topicModel, partition int32) bool {
+		return repairOf(c, t, &t.live.Partitions[partition]) != nil
+	}
+	isPinned := func(t *topicModel, partition int32) bool { return t.rules.Partitions[partition].Pin != nil }
 	for _, dir := range d.overfilled() {
 		for _, r := range dir.copies {
 			isFromOtherBroker := r.From == nil
 			t := topicNamed(topics, r.Topic)
 			if isFromOtherBroker && copiesForBalance(t, r.Partition) {
-				t.unbalanced = append(t.unbalanced, r.Partition)
+				t.skipsBalance = append(t.skipsBalance, r.Partition)
 				marked = true
 			}
 		}
@@ -86,10 +90,10 @@ func (d *diskPlan) leaveOutBlocked(c *clusterModel, topics []*topicModel) (marke
 		t, id := m.topic, m.assignment.Partition
 		switch {
 		case copiesForBalance(t, id):
-			t.unbalanced = append(t.unbalanced, id)
+			t.skipsBalance = append(t.skipsBalance, id)
 			marked = true
-		case repairOf(c, t, &t.live.Partitions[id]) != nil && t.rules.Partitions[id].Pin == nil:
-			awaitSpace(t, []int32{id})
+		case needsRepair(t, id) && !isPinned(t, id):
+			markAwaitingSpace(t, []int32{id})
 			marked = true
 		}
 	}
@@ -112,8 +116,7 @@ func checkDiskSpace(c *clusterModel, disks *diskPlan, sim *simulation, r *diagno
 // space.
 func failDiskFull(c *clusterModel, disks *diskPlan, sim *simulation, r *diagnostics) {
 	first := disks.blocked[0]
-	lacksSpaceForFirst := func(l *layout) bool { return &l.Broker == first.Disks.BlockedBy }
-	full := disks.layouts[slices.IndexFunc(disks.layouts, lacksSpaceForFirst)]
+	full := disks.layoutOfBroker(first.Disks.BlockedBy)
 	var bytes int64
 	var names []state.TopicPartition
 	largest := first
@@ -134,6 +137,11 @@ func failDiskFull(c *clusterModel, disks *diskPlan, sim *simulation, r *diagnost
 			phrase.Bytes(state.DiskNeeded(first.Space(), full.Headroom)), first.partition())
 	}
 	r.list = append(r.list, diskFullError(c, disks, sim, full.owner, detail))
+}
+
+// layoutOfBroker returns the layout that contains b. Every logdirs.Broker of a disk plan is part of a layout.
+func (d *diskPlan) layoutOfBroker(b *logdirs.Broker) *layout {
+	return d.layouts[slices.IndexFunc(d.layouts, func(l *layout) bool { return &l.Broker == b })]
 }
 
 // describeLargestCopy names the copy that takes the most space on a full disk, so that the user knows what to change.
@@ -173,19 +181,20 @@ func describeFree(space brokerSpace, use diskUse) string {
 	return words
 }
 
-// fitsWithoutRackRule reports whether a partition has a rack rule, and enough other brokers would have the space for
-// the given number of copies after the plan.
+// fitsWithoutRackRule reports whether dropping a partition's rack rule could make room for the given number of copies.
+// Each copy needs an eligible broker that, after the plan, has free space and no replica of the partition.
 func fitsWithoutRackRule(c *clusterModel, layouts []*layout, t *topicModel, partition int32, copies int) bool {
 	p := &t.rules.Partitions[partition]
 	others := lists.Filter(c.eligible(t.want), func(at int16) bool {
 		l := layouts[at]
 		hasRoom := func(d *logdirs.Dir) bool {
-			keepsReserve := d.FreeAtEnd()-p.Size >= state.DiskReserve(d.Total)
-			return keepsReserve && logdirs.Fits(p.Size, d.FreeAtEnd(), l.Headroom)
+			keepsReserve := d.FreeForCopies()-p.Size >= state.DiskReserve(d.Total)
+			return keepsReserve && logdirs.Fits(p.Size, d.FreeForCopies(), l.Headroom)
 		}
 		return !slices.Contains(t.after[partition], l.owner.ID) && slices.ContainsFunc(l.OpenDirs(), hasRoom)
 	})
-	followsRackRule := boundsOf(c.topology, t, p, int(p.RF)) != nil && p.Pin == nil
+	rackBounds := boundsOf(c.topology, t, p, int(p.RF))
+	followsRackRule := rackBounds != nil && p.Pin == nil
 	return followsRackRule && len(others) >= copies
 }
 

@@ -23,7 +23,8 @@ func summarize(p *plans.Plan, topics []*topicModel) (s plans.Summary) {
 			if wasFullyCompared && !t.hasWaiting() {
 				s.TopicsUnchanged++
 			}
-		case t.role == roleAbsent, t.role == roleBroken, t.isJournal: // These are neither unchanged nor unmanaged.
+		case t.role == roleAbsent, t.role == roleBroken, t.isJournal:
+			continue // These are neither unchanged nor unmanaged.
 		default:
 			s.TopicsUnmanaged++
 		}
@@ -52,8 +53,8 @@ func optimality(
 	minLeaderMoves := solution.LeaderMovesBound
 	for i := range changes {
 		for _, a := range changes[i].Assignments {
-			// A broker with leaders = false must give up the lead even if it keeps its replica. Placement's minimum
-			// does not count that.
+			// A demoted broker (leaders = false) must give up the lead even if it keeps its replica.
+			// LeaderMovesBound does not count that.
 			if c.broker(a.LeaderBefore).demoted && slices.Contains(a.After, a.LeaderBefore) {
 				minLeaderMoves++
 			}

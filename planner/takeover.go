@@ -3,13 +3,15 @@ package planner
 import (
 	"slices"
 
+	"ballast/internal/lists"
 	"ballast/planner/plans"
 	"ballast/state"
 )
 
-// This file decides which changes do not wait for a copy to end. Leaders leave a broker with leaders = false at once. A
-// plan also takes over ballast's own running moves and cordons if they are in its way. The moves of other tools are
-// always left to finish.
+// This file plans the changes that take effect without waiting for a copy to end:
+//   - A broker with leaders = false hands over its leaders at once.
+//   - Apply cancels or retargets ballast's own running moves. The moves of other tools are always left to finish.
+//   - Apply lifts ballast's own cordons for a while, if they block a demotion.
 
 // ownsMove reports whether a partition has a running reassignment that ballast started.
 func (c *clusterModel) ownsMove(t *topicModel, p *state.Partition) bool {
@@ -56,8 +58,8 @@ func interimOrder(topo *topology, p *state.Partition, after []state.BrokerID) []
 	return nil
 }
 
-// keepInterimLeaders handles the partitions that are already moving, and that the plan changes only to demote their
-// leader. The list of the demotion becomes their final list. The run then need not wait for the copy and elect again.
+// keepInterimLeaders saves a second election for a moving partition that only needs a demotion. It makes the list of
+// the demotion the partition's final list, so that the run need not wait for the copy.
 func keepInterimLeaders(c *clusterModel, t *topicModel) {
 	requiresLeaders := t.want != nil && t.want.Leaders.Required
 	needsOnlyDemotion := !t.startsMoves() && c.config.Balance == nil && !requiresLeaders
@@ -75,10 +77,10 @@ func keepInterimLeaders(c *clusterModel, t *topicModel) {
 			continue
 		}
 		const isOurs = true // demotionOf returns nil for the moves of other tools.
-		// If a declaration in the scope asks for the running move, apply waits for the copy anyway.
-		if isAwaited := causeInFlight(c, t, p, isOurs) != ""; !isAwaited {
-			t.after[i] = interim
+		if causeInFlight(c, t, p, isOurs) != "" {
+			continue // A declaration in the scope asks for the running move, so apply waits for the copy anyway.
 		}
+		t.after[i] = interim
 	}
 }
 
@@ -111,8 +113,8 @@ func withInheritedCopies(s *state.Snapshot, inherited map[state.TopicPartition][
 	kept := map[state.TopicPartition][]state.BrokerID{}
 	for tp, brokers := range inherited {
 		if p := s.Partition(tp); p != nil && p.InFlight() {
-			dropped := state.Without(brokers, p.Target())
-			kept[tp] = state.Without(brokers, dropped)
+			isInTarget := func(id state.BrokerID) bool { return slices.Contains(p.Target(), id) }
+			kept[tp] = lists.Filter(brokers, isInTarget)
 		}
 	}
 	return plans.WithCopies(s, kept)
@@ -129,7 +131,6 @@ func revertsDrain(c *clusterModel, t *topicModel, p *state.Partition) bool {
 	if c.runningMove(t, p).Inherited != nil {
 		return false // A cancel would keep the inherited copies, and so raise the replication factor.
 	}
-	isMerge := c.scope.ByKeys
 	oldReplicas := state.Without(p.Replicas, p.Adding)
 	for _, id := range oldReplicas {
 		b := c.broker(id)
@@ -141,16 +142,25 @@ func revertsDrain(c *clusterModel, t *topicModel, p *state.Partition) bool {
 		if !slices.Contains(p.Removing, id) {
 			continue
 		}
-		// drain = false may be an old line that has nothing to do with this move. It calls off a drain only if a merge
-		// has just added it, or if this plan changes the broker's cordon.
-		planChangesCordon := b.cordons != nil
-		endsDrain := c.config.DeclaredBroker(id).Undrain && (isMerge || planChangesCordon)
-		canReturn := endsDrain && c.allows(t.want, b)
+		canReturn := callsOffDrain(c, id) && c.allows(t.want, b)
 		if !canReturn {
 			return false
 		}
 	}
 	return true
+}
+
+// callsOffDrain reports whether a broker's block has drain = false in order to end a drain. A block can keep that
+// attribute long after a drain, so the attribute counts only in two cases:
+//   - The plan is for a merge. Its scope has only what the merged commits have changed, so the attribute is new.
+//   - The plan removes the broker's cordon. A drain sets a cordon, so the drain has not been called off before.
+func callsOffDrain(c *clusterModel, id state.BrokerID) bool {
+	if !c.config.DeclaredBroker(id).Undrain {
+		return false
+	}
+	isMerge := c.scope.ByKeys
+	removesCordon := c.broker(id).cordons != nil // With drain = false, the only possible change is a removal.
+	return isMerge || removesCordon
 }
 
 // withoutRevertedDrain returns the partition that placement starts from. That is p, unless the plan cancels its move.
@@ -175,9 +185,10 @@ func markOwnCordons(c *clusterModel, p *plans.Plan) {
 		_, supportsCordon := b.Config[state.CordonConfig]
 		maySupportCordon := supportsCordon || b.Config == nil // The configs are unknown while it is down, for instance.
 		row.KeepsCordon = c.declared.DeclaredBroker(b.ID).Drain && maySupportCordon
-		// The broker may also get its cordon from this plan. If a run sets the cordon but postpones its demotions, the
-		// run that resumes the plan must lift the cordon.
-		mayBeCordoned := b.Cordoned || row.Cordons != nil
+		// A cordon that this plan sets counts too: a run can set the cordon and postpone its demotions. The run that
+		// resumes the plan must then lift the cordon.
+		planChangesCordon := row.Cordons != nil
+		mayBeCordoned := b.Cordoned || planChangesCordon
 		reordersIt := func(s plans.Step) bool { return s.Reorders(b.ID) }
 		row.LiftsCordon = row.KeepsCordon && mayBeCordoned && slices.ContainsFunc(p.Steps, reordersIt)
 	}

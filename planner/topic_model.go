@@ -29,7 +29,7 @@ type topicModel struct {
 	isJournal bool
 	// outOfScope is set if the topic's declaration is outside of the scope.
 	outOfScope bool
-	// unmoved is set if the topic cannot move, so the plan leaves its replicas where they are (plans.Scope.Unmoved).
+	// unmoved is set if errors keep the topic from moving. Its replicas stay where they are. See finalAttempt.
 	unmoved bool
 	// hasObservers means that the topic has Confluent's observers. The plan then changes none of its replica lists.
 	hasObservers bool
@@ -53,7 +53,8 @@ type topicModel struct {
 type topicRole int
 
 const (
-	// roleUnmanaged is an undeclared topic, or one outside of the scope. It only counts as load.
+	// roleUnmanaged only counts as load. The topic is undeclared, or it is outside of the scope and neither a broker
+	// block nor the balance block can move it.
 	roleUnmanaged topicRole = iota
 	// roleDeclared follows its topic block.
 	roleDeclared
@@ -234,16 +235,15 @@ func (t *topicModel) factor() int {
 }
 
 // newFactor returns the replication factor of new partitions. Kafka demands that they have as many replicas as
-// partition 0. So the result is the factor that partition 0 has after the plan: the declared factor, or else the length
-// of its pin, or else its present number of replicas.
+// partition 0. So the result is the factor that partition 0 has after the plan.
 func (t *topicModel) newFactor() int {
-	if t.want == nil {
+	if t.want == nil || len(t.livePartitions()) == 0 {
 		return t.factor()
 	}
 	const firstPartition = 0
 	getsDeclaredFactor := t.want.ReplicationFactor > 0 && t.changesFactor(firstPartition)
-	if getsDeclaredFactor || len(t.livePartitions()) == 0 {
-		return t.factor()
+	if getsDeclaredFactor {
+		return t.want.ReplicationFactor
 	}
 	pin, isPinned := t.want.Replicas.Pin[firstPartition]
 	isPinInScope := t.keys == nil || t.choosesBrokers(firstPartition)
@@ -278,8 +278,8 @@ type topicPlacement struct {
 	awaitsSync map[int32][]state.BrokerID
 	// awaitsSpace has the partitions that stay as they are because no disk has the space for their repair.
 	awaitsSpace map[int32]bool
-	// unbalanced has the partitions that the balance block must not move, because their copies did not fit.
-	unbalanced []int32
+	// skipsBalance has the partitions that the balance block must not move, because their copies did not fit.
+	skipsBalance []int32
 	// awaitsRestart has the partitions that stay as they are until brokers are back, each with those brokers.
 	awaitsRestart map[int32][]state.BrokerID
 	// urgent has the partitions that cannot wait for a restarting broker, and are placed on live brokers instead.
@@ -328,9 +328,9 @@ func (t *topicModel) choosesLeaders() bool {
 	return leaders.Balance == config.BalanceTopic || leaders.Places() > 0
 }
 
-// pinWaits reports whether a partition is already on the brokers of its pin, and one of them is down. The
+// isOnPinWithBrokerDown reports whether a partition is already on the brokers of its pin, and one of them is down. The
 // partition then stays as it is, and the pin is not an error.
-func pinWaits(topo *topology, t *topicModel, partition int32) bool {
+func isOnPinWithBrokerDown(topo *topology, t *topicModel, partition int32) bool {
 	live := t.livePartitions()
 	pin := t.want.Replicas.Pin[partition]
 	isOnPinnedBrokers := int(partition) < len(live) && state.SameSet(live[partition].Target(), pin)

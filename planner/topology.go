@@ -53,10 +53,14 @@ func newTopology(d *config.Desired, s *state.Snapshot) *topology {
 
 // addSites groups the racks into sites, and numbers both as domains.
 func (t *topology) addSites(declared config.Sites) {
-	unknownRack := len(t.racks) // See rackIndex.
-	isUnknown := func(rack int16) bool { return int(rack) == unknownRack }
 	for _, site := range declared {
-		if racks := slices.DeleteFunc(lists.Map(site.Racks, t.rackIndex), isUnknown); len(racks) > 0 {
+		var racks []int16
+		for _, name := range site.Racks {
+			if slices.Contains(t.racks, name) {
+				racks = append(racks, t.rackIndex(name))
+			}
+		}
+		if len(racks) > 0 {
 			t.sites = append(t.sites, site.Name)
 			t.racksBySite = append(t.racksBySite, racks)
 		}
@@ -94,7 +98,10 @@ func (t *topology) namedDomains(yield func(domain) bool) {
 
 // isIn reports whether a broker is in a rack or a site.
 func (t *topology) isIn(b *brokerModel, d domain) bool {
-	return b.rackIndex == d.index || t.domains.SiteOf(b.rackIndex) == d.index
+	if d.isSite() {
+		return t.domains.SiteOf(b.rackIndex) == d.index
+	}
+	return b.rackIndex == d.index
 }
 
 // knownBrokers returns the brokers that are registered or have a replica, sorted by id.

@@ -27,8 +27,10 @@ type nameList struct {
 }
 
 // checkNames reports the racks and brokers in a topic's rules that the cluster does not have. In a rule for
-// replicas, that is an error, so that a typo cannot move data. It is only a warning in a rule for leaders, or if a
-// broker block declares the name.
+// replicas, that is an error, so that a typo cannot move data. It is only a warning in these cases:
+//   - The rule is for leaders.
+//   - A broker block declares the name.
+//   - The name may be the rack of a broker that is down (see canAwaitRack).
 func checkNames(c *clusterModel, t *topicModel, r *diagnostics) {
 	for _, names := range nameLists(c.config, t.want) {
 		for _, rack := range names.racks {
@@ -69,14 +71,17 @@ func (n nameList) checkRack(c *clusterModel, t *topicModel, rack string, r *diag
 	case slices.Contains(c.usedRacks(), rack):
 		return
 	case n.onlyLeaders && hasBrokerInUnknownRack(c.topology):
+		// The rack may belong to a broker that is down. The rule is only for leaders, so replicas can still move.
 		r.warn("rack_without_brokers", t.name, n.source,
 			fmt.Sprintf("%s names rack %q, which no live broker has", n.rule, rack),
 			listRacks(c.topology, rack)+siteAdvice(c.config, rack)+" Brokers with an unknown rack are down.")
 	case isDeclared || n.onlyLeaders:
+		// The rack is missing, but it is no typo that could move replicas.
 		r.warn("rack_without_brokers", t.name, n.source,
 			fmt.Sprintf("%s names rack %q, which the cluster does not have", n.rule, rack),
 			listRacks(c.topology, rack)+siteAdvice(c.config, rack))
 	case canAwaitRack(c.topology, t):
+		// The rack may belong to a broker that is down. The rule is for replicas, so they stay where they are.
 		t.awaitsRack = true
 		r.warn("rack_without_brokers", t.name, n.source,
 			fmt.Sprintf("%s names rack %q, which no live broker has", n.rule, rack),
@@ -126,10 +131,14 @@ func siteAdvice(d *config.Desired, given string) string {
 	return fmt.Sprintf(" %q is a site: list its racks instead, or name it in leaders.sites.", given)
 }
 
-// canAwaitRack reports whether a topic can wait for a rack that the cluster does not show. If a broker is down and its
-// rack is unknown, it may be in the missing rack. The topic can wait for that broker if it needs no new replicas.
+// canAwaitRack reports whether a topic's replicas can stay in place until a missing rack reappears. That requires:
+//   - The topic needs no new replicas.
+//   - A broker is down and its rack is unknown, so the broker may be in the missing rack.
 func canAwaitRack(topo *topology, t *topicModel) bool {
-	keepsCounts := t.live != nil && t.partitionCount() == len(t.live.Partitions) && t.factor() == t.live.UsualFactor()
+	if t.live == nil {
+		return false
+	}
+	keepsCounts := t.partitionCount() == len(t.live.Partitions) && t.factor() == t.live.UsualFactor()
 	hasLostReplicas := func(b brokerModel) bool { return b.dead && t.live.HasReplicasOn(b.ID) }
 	needsRebuild := slices.ContainsFunc(topo.brokers, hasLostReplicas)
 	return keepsCounts && !needsRebuild && hasBrokerInUnknownRack(topo)

@@ -13,9 +13,11 @@ import (
 
 // This file says which declarations in the scope are still not true after the plan, and why.
 //
-// A merge applies only what its commits changed. Each of those changes stays pending as long as the plan has an entry
-// for it that is not plans.Exempt, and later runs plan it again. So a merge also gets plans.Temporary entries for
-// partitions that may need another change later, for instance once a broker is back. They do not count as drift.
+// A merge is the run for a merged pull request. It applies only what the commits changed. A change with an Unmet entry
+// stays pending, so later runs plan it again. Only plans.Exempt entries keep nothing pending.
+//
+// A partition may need another change later, for instance once a broker is back. A merge gives such a partition a
+// plans.Temporary entry, which keeps the change pending but does not count as drift.
 
 // unmetKeys returns the plan's Unmet entries. The plan must have all its edits.
 func unmetKeys(c *clusterModel, topics []*topicModel, p *plans.Plan) (unmet []plans.Unmet) {
@@ -155,8 +157,8 @@ func judgeReplicas(c *clusterModel, t *topicModel, p *state.Partition) hindrance
 		// The replicas may still have to move, once the list can change and all its brokers run.
 		return hindrance{plans.Temporary, whyUnchanged(c, t, p).why}
 	case pin != nil && !slices.Equal(after, pin):
-		// Only the order differs, as in [2 1 3] for the pin [1 2 3]. A partition that stays on other brokers than
-		// its pin is frozen, and matches the first case.
+		// The first case handles a partition that stays on the wrong brokers. So here only the order is wrong,
+		// as in [2 1 3] for the pin [1 2 3].
 		return hindrance{plans.Temporary, "the pinned leader cannot lead now"}
 	}
 	return hindrance{}
@@ -199,9 +201,9 @@ func isMisplaced(c *clusterModel, t *topicModel, p *state.Partition) bool {
 // leaders block yet.
 func judgeLeader(c *clusterModel, t *topicModel, p *state.Partition) hindrance {
 	isMerge := c.scope.ByKeys
-	isOtherThanDeclared := func() bool { return t.after[p.ID][0] != declaredLeader(c.topology, t, int(p.ID)) }
-	// A merge checks even a leader that is as declared. A replica that cannot lead now may be the better choice later.
-	if isMerge || isOtherThanDeclared() {
+	// A merge checks every partition, because a replica that cannot lead now may be the better leader later.
+	// Other runs check only partitions whose preferred leader differs from the declared one.
+	if isMerge || t.after[p.ID][0] != declaredLeader(c.topology, t, int(p.ID)) {
 		if h := whyLeaderWaits(c, t, p); h.exists() {
 			return h
 		}
@@ -233,8 +235,12 @@ func whyLeaderWaits(c *clusterModel, t *topicModel, p *state.Partition) hindranc
 func judgeSuccessors(c *clusterModel, t *topicModel, p *state.Partition) hindrance {
 	after := t.after[p.ID]
 	isMerge := c.scope.ByKeys
+	if !isMerge || !t.changeable() {
+		return hindrance{}
+	}
+	isInOrder := slices.Equal(after, orderOfSuccessors(c.topology, t, p, after))
 	switch {
-	case !isMerge, !t.changeable(), slices.Equal(after, orderOfSuccessors(c.topology, t, p, after)):
+	case isInOrder:
 		return hindrance{}
 	case p.InFlight():
 		return hindrance{plans.Temporary, "a move must end first"}
@@ -281,14 +287,15 @@ func unmetOfBroker(c *clusterModel, topics []*topicModel, plan *plans.Plan, bloc
 
 // judgeDrain says why a partition is still on a draining or dead broker when apply ends.
 func judgeDrain(c *clusterModel, b *brokerModel, t *topicModel, p *state.Partition) hindrance {
-	stays, isLeaving := slices.Contains(t.after[p.ID], b.ID), slices.Contains(p.Removing, b.ID)
+	stays := slices.Contains(t.after[p.ID], b.ID)
+	runningMoveRemovesBroker := slices.Contains(p.Removing, b.ID)
 	applyAwaitsMove := t.planned() || c.ownsMove(t, p)
 	switch {
-	case stays && !b.dead && t.isExcluded():
+	case stays && !b.dead && t.isExemptFromDrains():
 		return excluded
 	case stays:
 		return whyUnchanged(c, t, p)
-	case isLeaving && !applyAwaitsMove:
+	case runningMoveRemovesBroker && !applyAwaitsMove:
 		if !c.knowsOwnMoves {
 			return hindrance{plans.Waiting, "they are still moving"}
 		}
@@ -297,10 +304,9 @@ func judgeDrain(c *clusterModel, b *brokerModel, t *topicModel, p *state.Partiti
 	return hindrance{}
 }
 
-// isExcluded reports whether the plan leaves a topic on draining brokers on purpose. For example, the topic is
-// undeclared, and the unmanaged block gives it neither rules nor a drain. The topic need not match unmanaged.exclude:
-// isOnExcludeList checks that.
-func (t *topicModel) isExcluded() bool {
+// isExemptFromDrains reports whether the plan leaves a topic on draining brokers on purpose. That is so if the
+// topic's role allows no moves at all, or only moves off dead brokers and dead log dirs.
+func (t *topicModel) isExemptFromDrains() bool {
 	return len(t.errors) == 0 && (t.role == roleUnmanaged || t.role == roleLeavesDead)
 }
 
@@ -317,7 +323,7 @@ func judgeDemotion(c *clusterModel, b *brokerModel, t *topicModel, p *state.Part
 	return whyUnchanged(c, t, p)
 }
 
-// judgeLastPlace says why a demoted broker is not yet the last follower of a partition.
+// judgeLastPlace says why a demoted broker is not yet the last follower of a partition. Only a merge reports this.
 func judgeLastPlace(c *clusterModel, b *brokerModel, t *topicModel, p *state.Partition) hindrance {
 	after := t.after[p.ID]
 	position := slices.Index(after, b.ID)
@@ -367,12 +373,12 @@ func unmetOfLogDir(
 	hasFailed := b.LogDir(dir.Path) != nil && b.LogDir(dir.Path).Offline
 	const problem = "a log dir that should be empty still has replicas of %s"
 	return unmetPartitions(key, problem, topics, func(t *topicModel, p *state.Partition) hindrance {
-		// Kafka may not say which failed log dir held an offline replica. The replica then counts for each of them.
+		// If Kafka does not say which log dir held an offline replica, the replica counts as in every failed log dir.
 		isInDir := b.LogDirOf(p) == dir.Path || (hasFailed && b.replacesFailed(p))
 		switch {
 		case !isInDir, changesLogDir[p], !staysOnBroker(t, p, b.ID):
 			return hindrance{}
-		case !dir.Dead && (t.isOnExcludeList(c.config) || t.isExcluded()):
+		case !dir.Dead && (t.isOnExcludeList(c.config) || t.isExemptFromDrains()):
 			return excluded
 		}
 		return whyUnchanged(c, t, p)

@@ -13,7 +13,7 @@ import (
 // This file keeps a topic that cannot move from stopping a drain, a repair or the balance. Otherwise the rules of one
 // topic could keep all other topics on a dead broker.
 
-// unmovableTopics has the first error of each topic that a plan leaves where it is, by name.
+// unmovableTopics has the topics that cannot move. It maps the name of each topic to its first error.
 type unmovableTopics map[string]diag.Diagnostic
 
 // addFrom adds the topics that a plan has failed to move, and reports whether there are new ones.
@@ -21,8 +21,8 @@ func (u unmovableTopics) addFrom(p *plans.Plan) (added bool) {
 	if !p.Errored {
 		return false
 	}
-	forBrokers := hasBrokerWork(p)
-	if !forBrokers && p.Balance == nil {
+	changesBrokers := hasBrokerWork(p)
+	if !changesBrokers && p.Balance == nil {
 		return false
 	}
 	for _, d := range p.Diagnostics {
@@ -31,7 +31,7 @@ func (u unmovableTopics) addFrom(p *plans.Plan) (added bool) {
 		if d.Severity != diag.SeverityError || !isTopic || isKnown {
 			continue
 		}
-		if canPlanWithoutMoving(p.Scope, d, forBrokers) {
+		if canPlanWithoutMoving(p.Scope, d, changesBrokers) {
 			u[name] = d
 			added = true
 		}
@@ -40,20 +40,20 @@ func (u unmovableTopics) addFrom(p *plans.Plan) (added bool) {
 }
 
 // canPlanWithoutMoving reports whether the plan can be made again with a topic left where it is, instead of failing
-// with the topic's error. forBrokers is the result of hasBrokerWork.
-func canPlanWithoutMoving(scope plans.Scope, topicError diag.Diagnostic, forBrokers bool) bool {
+// with the topic's error. changesBrokers means that the plan has work for a broker block, such as a drain or a repair.
+func canPlanWithoutMoving(scope plans.Scope, topicError diag.Diagnostic, changesBrokers bool) bool {
 	topic := plans.Address(topicError.Address)
 	if isMerge := scope.ByKeys; isMerge {
-		// If the merge itself asks to move the topic, that change may have caused the error. The error then stays, so
-		// that the merge can try again without that change.
+		// A merge applies only the changes of a pull request. If one of them moves the topic, it may have caused the
+		// error. Keep the error, so that the caller can plan again without that change.
 		hasOwnMoves := slices.ContainsFunc(scope.KeysOf(topic), plans.Key.CanMove)
 		return !hasOwnMoves
 	}
 	if !scope.Has(topic) {
-		return true
+		return true // The user did not ask to change this topic.
 	}
 	// An error within the scope usually stops the plan. But an error of placement must not stop a drain or a repair.
-	return forBrokers && isPlacementError(topicError)
+	return changesBrokers && isPlacementError(topicError)
 }
 
 // hasBrokerWork reports whether a broker block in the plan's scope asks for something that is not true yet.
@@ -74,8 +74,8 @@ func isPlacementError(d diag.Diagnostic) bool {
 	return strings.HasPrefix(d.Code, "infeasible_") || slices.Contains(others, d.Code)
 }
 
-// report adds the unmovable topics' errors to the final plan. In a merge they are warnings, because an error would
-// block the pull request.
+// report lists the unmovable topics in the final plan's scope, and adds their errors to the plan. In a merge they are
+// warnings, because an error would block the pull request. It first removes from u the topics that still fail.
 func (u unmovableTopics) report(p *plans.Plan) {
 	// A topic that fails even without its moves is not reported as unmovable. Its remaining error blocks the plan.
 	for _, d := range p.Diagnostics {

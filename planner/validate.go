@@ -85,15 +85,15 @@ func checkCordon(c *clusterModel, b *config.Broker, r *diagnostics) {
 		return
 	}
 	_, supportsCordon := live.Config[state.CordonConfig]
-	dirs, dirsUnread := c.snapshot.FindUnread(state.PartLogDirs, fmt.Sprint(b.ID))
-	configs, configsUnread := c.snapshot.FindUnread(state.PartBrokerConfig, fmt.Sprint(b.ID))
+	dirsFailure, dirsUnread := c.snapshot.FindUnread(state.PartLogDirs, fmt.Sprint(b.ID))
+	configsFailure, configsUnread := c.snapshot.FindUnread(state.PartBrokerConfig, fmt.Sprint(b.ID))
 	maySupportCordon := supportsCordon || configsUnread
 	var why state.Unread
 	switch {
 	case dirsUnread && maySupportCordon: // It is unknown whether the broker is cordoned.
-		why = dirs
+		why = dirsFailure
 	case configsUnread && live.Cordoned != b.Drain: // The cordon differs, but the broker may not support cordons.
-		why = configs
+		why = configsFailure
 	default:
 		return
 	}
@@ -164,7 +164,7 @@ const maxNewPartitions = 10_000
 const maxNewReplicas = 600_000
 
 // maxNewReplicasOfTeam is one team's share of maxNewReplicas. Without this limit, one team's huge topics
-// would slow down every run for all teams, because each run plans a merged topic again until it exists.
+// would slow down every run for all teams, because each run plans a declared topic again until it exists.
 const maxNewReplicasOfTeam = maxNewReplicas / 20
 
 // newReplicas returns the topics that get new partitions, and the total number of their new replicas.
@@ -271,8 +271,14 @@ func checkConfigsReadable(c *clusterModel, t *topicModel, r *diagnostics) {
 	t.reject(plans.ConfigUnreadable, t.source("config."+declared[0]), summary, strings.TrimSpace(effect+" "+advice))
 }
 
-// checkMinISR refuses a topic with fewer replicas than min.insync.replicas. Kafka accepts such a topic, but
-// producers with acks=all then fail.
+// checkMinISR rejects a declaration that gives a topic fewer replicas than min.insync.replicas, because producers with
+// acks=all could then fail. The declaration is the cause if it does one of these:
+//
+//   - It sets min.insync.replicas.
+//   - It leaves out the topic's override, so that the topic inherits a higher min ISR.
+//   - It lowers the replication factor.
+//
+// Other topics with too few replicas are left to noSpareReplica in package findings.
 func checkMinISR(c *clusterModel, t *topicModel) {
 	rf := t.factor()
 	if !t.planned() || !t.followsDeclaration() || rf == 0 {
@@ -285,13 +291,8 @@ func checkMinISR(c *clusterModel, t *topicModel) {
 	inheritsMore := !declaresMinISR && t.live != nil && minISR > c.configs.minISR(t.live.Config)
 	isFactorUnknown := c.snapshot.NotOffered.Replicas && t.want.ReplicationFactor == 0
 	if isFactorUnknown {
-		// Unlike t.want, declaredFactor also sees a factor outside the plan's scope. It is 0 if none is declared.
-		if inheritsMore && c.declaredFactor(t) < minISR {
-			t.reject("rf_below_min_isr", t.source("replication_factor"),
-				fmt.Sprintf("Topic %q would inherit min.insync.replicas = %d, and may have fewer replicas",
-					t.name, minISR),
-				"The cluster does not list them. "+
-					"Declare the topic's replication_factor, or keep its min_insync_replicas.")
+		if inheritsMore {
+			checkMinISRWithHiddenReplicas(c, t, minISR)
 		}
 		return
 	}
@@ -300,8 +301,26 @@ func checkMinISR(c *clusterModel, t *topicModel) {
 	if minISR <= rf || !isCausedByDeclaration {
 		return
 	}
+	rejectTooFewReplicas(c, t, rf, minISR)
+}
+
+// checkMinISRWithHiddenReplicas checks a topic that would inherit a higher min ISR, on a cluster that does not list
+// replicas. Only a replication factor in the files can show that the topic has enough replicas.
+func checkMinISRWithHiddenReplicas(c *clusterModel, t *topicModel, minISR int) {
+	// The files can declare a factor that t.want lacks, because the factor is outside of the plan's scope.
+	declaresEnoughReplicas := c.declaredFactor(t) >= minISR
+	if declaresEnoughReplicas {
+		return
+	}
+	t.reject("rf_below_min_isr", t.source("replication_factor"),
+		fmt.Sprintf("Topic %q would inherit min.insync.replicas = %d, and may have fewer replicas", t.name, minISR),
+		"The cluster does not list them. Declare the topic's replication_factor, or keep its min_insync_replicas.")
+}
+
+// rejectTooFewReplicas reports the error for a topic whose replication factor rf is below minISR.
+func rejectTooFewReplicas(c *clusterModel, t *topicModel, rf, minISR int) {
 	attribute := "replication_factor"
-	if declaresMinISR {
+	if _, declaresMinISR := t.want.Config[state.MinISRConfig]; declaresMinISR {
 		attribute = "config." + state.MinISRConfig
 	}
 	const effect = "Producers with acks=all would fail. "
@@ -333,8 +352,8 @@ func checkPins(c *clusterModel, t *topicModel) {
 				fmt.Sprintf("Topic %q pins partition %d, which does not exist", t.name, p),
 				fmt.Sprintf("It has partitions 0 to %d.", n-1))
 		}
-		if pinWaits(c.topology, t, p) {
-			continue // The partition is already on its pinned brokers, so it is not an error that one is down.
+		if isOnPinWithBrokerDown(c.topology, t, p) {
+			continue // The partition stays where it is, so the broker that is down needs no new replica.
 		}
 		for _, b := range t.want.Replicas.Pin[p] {
 			if c.whyIneligible(t.want, c.broker(b)) != usable {
@@ -418,8 +437,14 @@ func checkDeletion(c *clusterModel, t *topicModel) {
 	}
 }
 
-// checkRemoteRecords refuses to delete a tiered topic with max_bytes = 0, unless its offsets show that it is empty.
-// Apply has the same rule. The plan fails but still lists the deletion, so that its warnings name the topic's users.
+// checkRemoteRecords refuses to delete a tiered topic that must be empty, unless its offsets show that it is. Apply
+// has the same rule. A tiered topic first needs allow_remote (see checkDeletion). Then max_bytes decides:
+//
+//   - 0, the default, means that the topic must have no records, not even in tiered storage.
+//   - Any higher value limits only the data on the brokers. So max_bytes = 1 allows any amount of remote data.
+//
+// The check uses r.fail, because t.reject would drop the deletion from the plan. The warnings about the topic's users
+// would then be missing, too.
 func checkRemoteRecords(topics []*topicModel, r *diagnostics) {
 	for _, t := range topics {
 		mustBeEmpty := t.isDeleted() && t.live != nil && t.absent.MaxBytes == 0
@@ -462,7 +487,7 @@ func checkMinISRWithBrokersDown(c *clusterModel, t *topicModel) {
 	}
 }
 
-// checkLogDirBlocks reports the log_dir blocks that do not match the log dirs of a live broker.
+// checkLogDirBlocks compares the log_dir blocks that empty a log dir with the log dirs of a live broker.
 func checkLogDirBlocks(b *brokerModel, r *diagnostics) {
 	if !b.Alive {
 		return

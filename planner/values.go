@@ -25,7 +25,8 @@ func planValues(d *config.Desired, s *state.Snapshot, p *plans.Plan, o Options, 
 		if !p.Scope.Has(plans.EntityAddress(b.Entity)) {
 			continue
 		}
-		// One error per kind is usually enough. A merge needs one per block, to know which changes stay pending.
+		// The check has the same result for all blocks of a kind, so only the first block gets the error. But a merge
+		// (`apply -changed`) needs the error on every block, to know which changes stay pending.
 		isMerge := p.Scope.ByKeys
 		if !wasChecked[b.Block] || isMerge {
 			canPlan[b.Block] = checkValuesPlannable(b, s.Values[b.Block], r)
@@ -47,14 +48,14 @@ func planValues(d *config.Desired, s *state.Snapshot, p *plans.Plan, o Options, 
 		if b := d.ValueBlock(c.Entity); b != nil {
 			c.AllowDataLoss = c.LosesData() && b.AllowDataLoss.Covers(c.NeededConsent())
 			checkValueRefusals(c, b, o.RefusedValues[c.Entity], r)
-			checkOverridesFirst(d, c, b, r)
+			checkOverridesAppliedFirst(d, c, b, r)
 			checkJournalLimits(d.Journal, s, c, b, r)
 		}
 	}
 }
 
 // checkValuesPlannable reports whether the values of a block can be planned. If not, it adds an error.
-// A snapshot that lacks this kind of value, so that set is nil, only causes a warning.
+// set is nil if the snapshot lacks this kind of value. That only causes a warning.
 func checkValuesPlannable(b *config.ValueBlock, set *state.ValueSet, r *diagnostics) bool {
 	address, kind := plans.EntityAddress(b.Entity), b.Kind()
 	switch {
@@ -164,9 +165,11 @@ func checkValueRefusals(c *plans.ValueChange, b *config.ValueBlock, refusal stri
 	}
 }
 
-// checkOverridesFirst refuses a default that would delete records of a topic whose own value is declared, but not
-// applied yet. The allow_data_loss of the defaults block only covers the topics that are meant to inherit.
-func checkOverridesFirst(d *config.Desired, c *plans.ValueChange, b *config.ValueBlock, r *diagnostics) {
+// checkOverridesAppliedFirst refuses a default that would delete records of a topic that is not meant to inherit it.
+//
+// For example, a topic's block declares a retention of 30 days, but is not applied yet. A new default of 1 day would
+// then still reach the topic. So the topic's block must be applied first, even if the default has allow_data_loss.
+func checkOverridesAppliedFirst(d *config.Desired, c *plans.ValueChange, b *config.ValueBlock, r *diagnostics) {
 	for _, v := range c.Values {
 		topicKey := c.Kind().Key(v.Name).Topic
 		mayDeclareOwnValue := func(name string) bool {
@@ -258,8 +261,8 @@ func valuesAfter(before map[string]string, edits []plans.ValueEdit) map[string]s
 // withDefaults returns a topic after a change of the defaults. The topic's own overrides stay, and the new default
 // replaces an inherited value.
 //
-// It even replaces a value from a per-broker config. For example, the topic shows the retention that broker 1 sets for
-// itself, because broker 1 described the topic. The replicas on brokers 2 and 3 can still get the new default.
+// A topic can also show a per-broker value of the broker that described it. That broker keeps its value, but the
+// replicas on other brokers can get the new default. So the result shows the new default in this case, too.
 func withDefaults(t state.Topic, c *plans.ValueChange) state.Topic {
 	t.Config = maps.Clone(t.Config)
 	for _, v := range c.Values {

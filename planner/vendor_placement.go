@@ -16,11 +16,12 @@ import (
 // constraintKey is the topic config with which Confluent's brokers keep replicas in racks.
 const constraintKey = "confluent.placement.constraints"
 
-// rackConstraint is how many replicas a vendor's config requires in each rack. It is nil without the config.
-// It is empty but not nil if ballast cannot parse the config. All replicas then keep their racks.
+// rackConstraint is how many replicas a vendor's config requires in each rack. Two values are special:
+//   - nil: The topic does not have the config.
+//   - empty: The config cannot be parsed, or lists no replicas. All replicas then keep their racks.
 type rackConstraint map[string]int16
 
-// vendorConstraint returns the topic's constraint after the plan, or nil if it has none.
+// vendorConstraint returns the constraint that the plan sets for a topic, or else the live one, or else nil.
 func vendorConstraint(t *topicModel) rackConstraint {
 	constraint, _ := parseConstraint(t)
 	return constraint
@@ -51,9 +52,11 @@ func parseConstraint(t *topicModel) (constraint rackConstraint, hasObservers boo
 	return constraint, len(document.Observers) > 0
 }
 
-// bounds returns how many replicas a partition can have in each rack: as many as now, as many as the constraint
-// requires, or any number in between. If a rack has 1 replica and should have 3, its bounds are 1 to 3. So the bounds
-// start no move, and allow no move away from the constraint. The result is nil if rf replicas do not fit.
+// bounds returns how many replicas a partition may have in each rack. Each range runs from the rack's current count
+// to its required count. If a rack has 1 replica and should have 3, its range is 1 to 3. So replicas may stay where
+// they are, or move towards the constraint.
+//
+// The result is nil if the ranges cannot add up to rf replicas.
 func (constraint rackConstraint) bounds(topo *topology, replicas []int16, rf int16) []placement.Bound {
 	bounds := topo.domains.Unbounded(rf)
 	var total placement.Bound
@@ -90,11 +93,14 @@ func checkVendorConstraint(topo *topology, t *topicModel) bool {
 			before = t.live.Partitions[i].Target()
 		}
 		bounds := constraint.bounds(topo, topo.indexes(before), int16(len(after)))
-		_, breaksBounds := brokenBound(topo, bounds, after, len(after))
-		// Nil bounds mean that the number of replicas does not fit. A cluster without racks always gets nil bounds,
-		// so they say nothing there.
-		hasWrongFactor := bounds == nil && len(topo.racks) > 0
-		if (breaksBounds || hasWrongFactor) && !state.SameSet(before, after) {
+		var isViolated bool
+		if bounds != nil {
+			_, isViolated = brokenBound(topo, bounds, after, len(after))
+		} else {
+			// The replicas do not fit into the racks. That is a violation, unless the cluster has no racks at all.
+			isViolated = len(topo.racks) > 0
+		}
+		if isViolated && !state.SameSet(before, after) {
 			t.reject("placement_constraint", t.source(""),
 				fmt.Sprintf("Topic %q would be placed against its %s", t.name, constraintKey),
 				fmt.Sprintf("%s would be on brokers %v. "+
@@ -127,8 +133,8 @@ func checkObservers(t *topicModel) bool {
 	return len(changed) == 0
 }
 
-// keepObserverLists undoes any reordering of the replica lists of a topic with observers.
-func keepObserverLists(t *topicModel) {
+// restoreObserverLists undoes any reordering of the replica lists of a topic with observers.
+func restoreObserverLists(t *topicModel) {
 	if !t.hasObservers {
 		return
 	}

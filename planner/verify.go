@@ -81,9 +81,11 @@ func remainingDifference(c *clusterModel, t *topicModel, end *state.Topic) strin
 	return ""
 }
 
-// onlyElectsLagging reports whether a change does nothing but elect replicas that lagged before the plan. The
-// replay assumes that they catch up during a move, so planning again would elect them. The plan cannot rely on that,
-// and is right to leave these elections out.
+// onlyElectsLagging reports whether a change sets no config, and each of its assignments only elects a replica that
+// lags now.
+//
+// A correct plan can leave such a change behind. The plan does not elect a lagging replica. But the replay assumes
+// that the replica catches up during a move, so a second plan would elect it.
 func onlyElectsLagging(topo *topology, t *topicModel, change *plans.Change) bool {
 	electsLagging := func(a plans.Assignment) bool {
 		isElection := slices.Equal(a.Before, a.After) && int(a.Partition) < len(t.livePartitions())
@@ -105,6 +107,7 @@ func whyAssignmentFails(topo *topology, t *topicModel, a *plans.Assignment) stri
 	isElectable := func(id state.BrokerID) bool {
 		return topo.broker(id).ReplicaState(&t.live.Partitions[a.Partition]).CanLead()
 	}
+	// A replica that the move removes counts too: the plan must not trade it for a leader that is out of sync.
 	hasElectable := slices.ContainsFunc(a.After, isElectable) || slices.ContainsFunc(a.Before, isElectable)
 	if hasElectable && !isElectable(a.LeaderAfter) {
 		return "led by a replica that is out of sync"
@@ -127,14 +130,15 @@ func brokenLeaderRule(topo *topology, t *topicModel, end *state.Partition) strin
 	if p := &t.rules.Partitions[end.ID]; p.Frozen || p.Pin != nil {
 		return ""
 	}
-	hasRequiredPlace := func(ids ...state.BrokerID) bool { return hasPreferredPlace(topo, t.rules, ids) }
-	if !hasRequiredPlace(end.Replicas...) {
+	// With leaders.required, the places that the topic prefers for its leaders are mandatory.
+	isInRequiredPlace := func(id state.BrokerID) bool { return hasPreferredPlace(topo, t.rules, []state.BrokerID{id}) }
+	if !slices.ContainsFunc(end.Replicas, isInRequiredPlace) {
 		return "but has no replica where leaders are required"
 	}
 	isIneligible := func(id state.BrokerID) bool { return !t.rules.IsEligible(topo.broker(id).index) }
 	candidates := slices.DeleteFunc(electable(topo, t, end), isIneligible)
 	preferredLeader := end.Replicas[0]
-	if !hasRequiredPlace(preferredLeader) && hasRequiredPlace(candidates...) {
+	if !isInRequiredPlace(preferredLeader) && slices.ContainsFunc(candidates, isInRequiredPlace) {
 		return "but its preferred leader is not where leaders are required"
 	}
 	return ""
@@ -151,8 +155,10 @@ func electable(topo *topology, t *topicModel, end *state.Partition) []state.Brok
 	return slices.DeleteFunc(topo.online(end, end.ISR), cannotLead)
 }
 
-// brokenPlacement says which rule the placement of a partition breaks, or returns "". A replica can stay on a
-// broker that is down or that is emptied outside of the scope. The rack rule is not checked for such a partition.
+// brokenPlacement says which rule the placement of a partition breaks, or returns "".
+//
+// A replica can stay on an ineligible broker if the broker is down, or if Partition.Stays lists it. The rack rule is
+// not checked for a partition with such a replica.
 func brokenPlacement(topo *topology, t *topicModel, partition int32) string {
 	p := &t.rules.Partitions[partition]
 	list := t.after[partition]
@@ -199,7 +205,7 @@ func worsePlacement(topo *topology, t *topicModel, p *placement.Partition, list 
 		}
 	}
 	if len(p.Stays) > 0 {
-		return "" // The bounds ignore the racks of replicas that stay on ineligible brokers.
+		return "" // The rack rule cannot be checked, because its bounds cover only eligible brokers.
 	}
 	if bounds := boundsOf(topo, t, p, len(list)); bounds != nil {
 		// The present list may already break the rack rule. The new list must only be no worse.

@@ -60,8 +60,11 @@ func checkWhatIf(c *clusterModel, assumed []state.BrokerID, r *diagnostics) {
 // newRacks returns the racks that have only assumed brokers. The warning names them, because a typo in a rack
 // would change the forecast.
 func newRacks(c *clusterModel, assumed []state.BrokerID) []string {
-	return slices.DeleteFunc(c.usedRacks(), func(rack string) bool {
-		existsInRack := func(b brokerModel) bool { return b.Rack == rack && !slices.Contains(assumed, b.ID) }
-		return slices.ContainsFunc(c.brokers, existsInRack)
-	})
+	hasExistingBroker := map[string]bool{}
+	for _, b := range c.brokers {
+		if !slices.Contains(assumed, b.ID) {
+			hasExistingBroker[b.Rack] = true
+		}
+	}
+	return slices.DeleteFunc(c.usedRacks(), func(rack string) bool { return hasExistingBroker[rack] })
 }

@@ -94,19 +94,15 @@ func (r Resource) Covers(other Resource) bool {
 	return r == other || coversByPrefix
 }
 
-// Overlaps reports whether two rules can apply to the same request.
+// Overlaps reports whether two rules share a principal and a resource, and the operation of one rule includes that of
+// the other. It ignores Host and Deny.
 func (a ACL) Overlaps(b ACL) bool {
-	includesOperation := func(x, y ACL) bool {
-		// Compare only the operations: ask about x's own resource, and treat x as an ALLOW rule.
-		x.Deny = false
-		return x.Allows(y.Operation, x.Resource)
-	}
 	shareAPrincipal := a.Principal == b.Principal || a.Principal == AnyUser || b.Principal == AnyUser
 	if !shareAPrincipal {
 		return false
 	}
 	shareAResource := a.Covers(b.Resource) || b.Covers(a.Resource)
-	return shareAResource && (includesOperation(a, b) || includesOperation(b, a))
+	return shareAResource && (a.Operation.includes(b.Operation) || b.Operation.includes(a.Operation))
 }
 
 // Glob returns the resource's name, followed by * if the name is a prefix.
@@ -146,13 +142,14 @@ func (a ACL) String() string {
 // ResourceNameIn extracts the resource's name from a text that ACL.String returned. The name is in
 // the form of Resource.Glob. It is "" for a rule on the cluster.
 func ResourceNameIn(rule string) string {
+	// If the rule has no quoted name, both strconv functions fail and return "".
 	firstQuote := max(0, strings.IndexByte(rule, '"'))
 	quoted, _ := strconv.QuotedPrefix(rule[firstQuote:])
-	name, _ := strconv.Unquote(quoted) // A rule without a quoted name gives "".
+	name, _ := strconv.Unquote(quoted)
 	return name
 }
 
-// Compare orders ACLs by principal and resource.
+// Compare orders ACLs by principal, then by resource, and then by their other fields.
 func (a ACL) Compare(b ACL) int {
 	order := cmp.Or(
 		strings.Compare(a.Principal, b.Principal),
@@ -206,11 +203,15 @@ var impliedBy = map[Operation][]Operation{
 	OpDescribeConfigs: {OpAlterConfigs},
 }
 
+// includes reports whether the right to do op also gives the right to do the other operation.
+func (op Operation) includes(other Operation) bool {
+	return op == other || op == OpAll || slices.Contains(impliedBy[other], op)
+}
+
 // Allows reports whether the rule allows its principal an operation on every name that a resource
 // matches, from at least one host. Another rule can still deny it.
 func (a ACL) Allows(op Operation, r Resource) bool {
-	includesOperation := a.Operation == op || a.Operation == OpAll || slices.Contains(impliedBy[op], a.Operation)
-	return !a.Deny && a.Covers(r) && includesOperation
+	return !a.Deny && a.Covers(r) && a.Operation.includes(op)
 }
 
 // admins returns the principals that have the right to change ACLs.
@@ -228,7 +229,8 @@ func (a *Access) admins() []string {
 // principals in Reader.
 //
 // If none of them has the right to change ACLs, the guess may be wrong: the brokers may map the name differently, or
-// apply may use other credentials. The result then also includes every principal that has this right.
+// apply may use other credentials. The result then also includes every principal that has this right,
+// except for the wildcard AnyUser.
 func (a *Access) OwnPrincipals() []string {
 	if a == nil {
 		return nil

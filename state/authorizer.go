@@ -64,8 +64,10 @@ func (a ACL) Matches(try Attempt) bool {
 	if !matchesHost {
 		return false
 	}
-	namesOperation := a.Operation == try.Operation || a.Operation == OpAll
-	return namesOperation || a.Allows(try.Operation, a.Resource) // Allows adds what an ALLOW rule implies.
+	if a.Deny {
+		return a.Operation == try.Operation || a.Operation == OpAll
+	}
+	return a.Operation.includes(try.Operation)
 }
 
 // isInRange reports whether an address, or a whole range, is within a range such as "10.0.0.0/8". Kafka 4.4 accepts
@@ -131,7 +133,8 @@ func (acls ResourceACLs) NamedPrincipals(op Operation) []string {
 	return ResourceACLs(lists.Filter(acls, isDenialOrNamed)).Principals(op)
 }
 
-// takesEffect reports whether the given rule allows a principal an operation, and no other ACL denies it.
+// takesEffect reports whether a rule allows a principal an operation from the rule's own host, and no ACL denies that.
+// It is always false for a DENY rule.
 func (acls ResourceACLs) takesEffect(rule ACL, principal string, op Operation) bool {
 	try := Attempt{Principal: principal, Host: rule.Host, Operation: op}
 	return rule.Matches(try) && acls.Decide(try) == Allowed

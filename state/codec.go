@@ -45,7 +45,8 @@ func Encode(w io.Writer, s *Snapshot) error {
 // snapshots can be compared line by line. json.Indent would give every number a line.
 func writeLines(w io.Writer, text []byte) error {
 	out := bufio.NewWriter(w)
-	// Five brackets enclose the fields of a partition: {"topics":[{"partitions":[{
+	// depth counts the open brackets. Inside a partition, five are open: {"topics":[{"partitions":[{
+	// Between two partitions, four are open.
 	const partitionDepth = 5
 	depth := 0
 	inString := false
@@ -140,7 +141,7 @@ func decode(text []byte) (*Snapshot, []string, error) {
 // unmarshal parses a document. The topics make up nearly all of a document, so a first pass only
 // notes where each topic is, and a second pass parses the topics in parallel.
 func unmarshal(text []byte, options jsonv2.Options) (*Snapshot, error) {
-	var doc snapshotDocument[span]
+	var doc snapshotDocument[span] // Each item of doc.Topics is only the position of a topic in text.
 	if err := jsonv2.Unmarshal(text, &doc, options); err != nil {
 		return nil, err
 	}
@@ -181,7 +182,8 @@ func unmarshalTopic(text []byte, at span, options jsonv2.Options) (Topic, error)
 	*doc = topicDocument{Partitions: doc.Partitions[:0]}
 	if err := jsonv2.Unmarshal(text[at.start:at.end], doc, options); err != nil {
 		if invalid, ok := errors.AsType[*jsonv2.SemanticError](err); ok {
-			// The error's position is relative to the topic. Make it relative to the whole document.
+			// The error's position is relative to the topic, but explain needs the position in the document.
+			// The path needs no topic index, because messages leave out indexes.
 			invalid.ByteOffset += at.start
 			invalid.JSONPointer = "/topics" + invalid.JSONPointer
 		}

@@ -139,7 +139,7 @@ func copyLagConflicts(configs ConfigLookup, lagKey, localKey, totalKey string) [
 	}
 	lag, lagKnown := configs.Number(lagKey)
 	limit, limitKnown := configs.Number(limitKey)
-	hasLimit := limitKnown && limit > unlimited
+	hasLimit := limitKnown && limit >= 0
 	lagExceedsLimit := hasLimit && lagKnown && lag > limit
 	if !lagExceedsLimit {
 		return nil
@@ -163,7 +163,7 @@ func localRetentionConflicts(configs ConfigLookup, localKey, totalKey string) []
 		return nil
 	}
 	values := fmt.Sprintf("%s is %d, and %s is %d.", localKey, local, totalKey, total)
-	hasTotalLimit := total > unlimited
+	hasTotalLimit := total >= 0
 	keepsMoreLocally := hasTotalLimit && (local == unlimited || local > total)
 	switch {
 	case keepsMoreLocally:

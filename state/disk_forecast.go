@@ -73,7 +73,7 @@ func NewDiskForecast(live, planned *Snapshot, declared func(BrokerID) int64) *Di
 		}
 		f.brokers.Set(b.ID, d)
 	}
-	// Disk.Planned starts as the space in use. Subtract all live replicas from it, and then add all planned ones.
+	// First make Disk.Planned the space in use without any replicas. Then add the planned replicas to it.
 	for tp, p := range live.Partitions {
 		f.accountForLive(p)
 		if !p.Size.Known {
@@ -145,12 +145,13 @@ func (f *DiskForecast) eachDisk(p *Partition, id BrokerID, path string, visit fu
 	}
 }
 
-// accountForLive makes Disk.Used include a partition's live replicas, and Disk.Planned exclude them. addPlanned adds
-// the planned replicas later. For a replica of 10 GB:
-//   - If the broker reports its disk, Used and Planned start as the space in use. So Planned shrinks by 10 GB.
-//   - If the capacity is declared, Used and Planned start at 0. So Used grows by 10 GB.
+// accountForLive records the live replicas of a partition on their disks. There are two cases:
+//   - The capacity is declared. Used starts at 0, so each replica is added to Used.
+//   - The broker reports its disk. Planned starts as the space in use, so each replica is subtracted from Planned.
+//
+// In both cases, Used then includes the live replicas, and Planned does not.
 func (f *DiskForecast) accountForLive(p *Partition) {
-	enter := func(id BrokerID, path string, bytes int64) {
+	recordReplica := func(id BrokerID, path string, bytes int64) {
 		f.eachDisk(p, id, path, func(d *Disk) {
 			if d.isDeclared {
 				d.Used += bytes
@@ -160,10 +161,10 @@ func (f *DiskForecast) accountForLive(p *Partition) {
 		})
 	}
 	for _, id := range p.Replicas {
-		enter(id, p.LogDirs.On(id), p.Size.Bytes-p.LeftToCopy(id))
+		recordReplica(id, p.LogDirs.On(id), p.Size.Bytes-p.LeftToCopy(id))
 	}
 	for id, future := range p.Future {
-		enter(id, future.Path, future.Bytes)
+		recordReplica(id, future.Path, future.Bytes)
 	}
 }
 
@@ -211,7 +212,7 @@ func (f *DiskForecast) addPlanned(in *Inheritance, live, planned *Topic) {
 func (d *Disk) addGrowth(topic topicOnDisk, g *growth, isLeaving bool) {
 	if isLeaving {
 		g = new(*g) // The partition's other replicas share g, so change a copy.
-		g.trend.bytes = g.trend.after(Day)
+		g.trend = g.trend.stoppedAfter(Day)
 	}
 	// Replicas are added topic by topic, so only the last entry can belong to this topic.
 	if len(d.topics) == 0 || d.topics[len(d.topics)-1].name != topic.name {
@@ -221,8 +222,8 @@ func (d *Disk) addGrowth(topic topicOnDisk, g *growth, isLeaving bool) {
 	last.replicas = append(last.replicas, g)
 }
 
-// growthAfter returns the change in bytes after the given time. It sums the ramps that the function include accepts.
-// A ramp is one replica's change in size at a constant speed.
+// growthAfter returns the change in bytes after the given time. A ramp is one replica's change in size at a
+// constant speed. A replica counts only if include returns true for its ramp.
 //
 // A log at its retention limit grows in cycles: it gains a segment, and then Kafka deletes one. The partitions of one
 // topic peak at about the same time, but different topics do not. So only the topic with the largest cycle counts.
@@ -231,7 +232,7 @@ func (d *Disk) growthAfter(elapsed time.Duration, include func(ramp) bool) int64
 	for i := range d.topics {
 		cycle := 0.0
 		for _, g := range d.topics[i].replicas {
-			r, _ := g.at(elapsed)
+			r, _ := g.at(elapsed) // This chooses between the trend and the surge.
 			if !include(r) {
 				continue
 			}
@@ -255,8 +256,8 @@ func (d *Disk) UsedAt(after time.Duration) int64 {
 	return d.Planned + d.growthAfter(after, func(ramp) bool { return true })
 }
 
-// WrittenIn returns the bytes that producers add to the disk during a period, minus the bytes that retention deletes.
-// It is 0 for a nil Disk.
+// WrittenIn returns how much the disk grows through writes during a period. Retention limits that growth. Replicas
+// that shrink, or grow at an unknown speed, do not count. The result is 0 for a nil Disk.
 func (d *Disk) WrittenIn(period time.Duration) int64 {
 	if d == nil {
 		return 0
@@ -277,13 +278,11 @@ func (d *Disk) WithBriefRatesFor(limit time.Duration) *Disk {
 	out.topics = slices.Clone(d.topics)
 	for i := range out.topics {
 		out.topics[i].replicas = lists.Map(d.topics[i].replicas, func(g *growth) *growth {
-			// trend.bytes is the whole change, which the trend may complete before the limit.
-			endsWithinLimit := g.trend.after(limit) == g.trend.bytes
-			if !g.isBrief || endsWithinLimit {
+			if !g.isBrief || g.trend.endsWithin(limit) {
 				return g
 			}
 			short := *g
-			short.trend.bytes = g.trend.after(limit)
+			short.trend = g.trend.stoppedAfter(limit)
 			short.basis = max(g.basis, BriefRates) // A higher Basis is less certain.
 			return &short
 		})

@@ -19,8 +19,8 @@ func DiskReserve(capacity int64) int64 { return capacity / 10 }
 // MinFreePercent is the part of a log dir that copies must leave free, unless they are urgent or tiny.
 const MinFreePercent = 5
 
-// MinFree returns MinFreePercent of a capacity, in bytes. It returns 0 for a headroom of 1, which turns off all
-// margins.
+// MinFree returns MinFreePercent of a capacity, in bytes. A headroom of 1 or less turns this minimum off, and
+// MinFree then returns 0.
 func MinFree(capacity int64, headroom float64) int64 {
 	if headroom <= 1 {
 		return 0

@@ -9,8 +9,9 @@ import (
 // This file has the JSON format of a snapshot, which docs/schemas/snapshot.schema.json describes, and the
 // conversions from and to Snapshot. Pointers distinguish a missing value from 0 or false.
 
-// snapshotDocument is a Snapshot in JSON. T is topicDocument for writing. For reading it is span, which has only a
-// topic's position in the text. The topics can then be parsed later, in parallel.
+// snapshotDocument is a Snapshot in JSON. T is the type of a topic:
+//   - Writing uses topicDocument.
+//   - Reading uses span, the topic's position in the text, so that the topics can be parsed later, in parallel.
 type snapshotDocument[T topicDocument | span] struct {
 	Format          string               `json:"format"`
 	Version         int                  `json:"version"`

@@ -34,7 +34,8 @@ type Peak struct {
 // created after the measurement would make all of it unusable.
 const MaxUnmeasuredPercent = 5
 
-// hasEnoughRates reports whether the traffic of nearly all partitions with a leader is known.
+// hasEnoughRates reports whether the traffic of nearly all partitions is known. A partition without a leader
+// counts as known.
 func (s *Snapshot) hasEnoughRates() bool {
 	unmeasured, all := 0, 0
 	for _, p := range s.Partitions {
@@ -223,8 +224,10 @@ func (live *liveBrokers) partitions(measured, layout *Snapshot) iter.Seq[partiti
 }
 
 // addReplicas fills pt.replicas with the replicas that p has after any move in flight. The argument
-// asMeasured is the same partition at the time of the measurement. A follower that was lagging at that
-// time counts as still lagging. Otherwise a plan would look better only because that follower catches up.
+// asMeasured is the same partition at the time of the measurement.
+//
+// A follower that lags in asMeasured counts as lagging, even if p shows it in sync. This keeps the comparison of a
+// planned layout with the measured one fair.
 func (live *liveBrokers) addReplicas(pt *partitionTraffic, asMeasured, p *Partition) {
 	for _, id := range p.Target() {
 		at, isAlive := live.indexOf(id)
@@ -234,7 +237,7 @@ func (live *liveBrokers) addReplicas(pt *partitionTraffic, asMeasured, p *Partit
 		b := live.brokers[at]
 		state := b.ReplicaState(p)
 		measuredState := state
-		if asMeasured != p { // Both are the same partition if the layout is the measured snapshot itself.
+		if asMeasured != p { // This check only avoids computing the same state twice.
 			measuredState = b.ReplicaState(asMeasured)
 		}
 		// Keep the list in its order: the leader, the other electable replicas, and then the lagging ones.
@@ -316,7 +319,8 @@ func (pt *partitionTraffic) addTo(sends []int64, down []bool, sign int64) {
 			continue
 		}
 		online++
-		if online == 1 && i < pt.electable { // The first replica that is up leads, if Kafka can elect it.
+		isElectable := i < pt.electable
+		if leader < 0 && isElectable {
 			leader = at
 		}
 	}

@@ -19,8 +19,8 @@ const (
 	ForecastPeriod = 365 * Day
 	// surgePeriod is how long a forecast assumes that a sudden rise of the write rate lasts.
 	surgePeriod = 6 * time.Hour
-	// briefPeriod is how long a write rate must have been measured to say something about the coming months.
-	briefPeriod = time.Hour
+	// minRatePeriod is how long a write rate must have been measured to say something about the coming months.
+	minRatePeriod = time.Hour
 	// nearLimit is the fraction of its retention limit from which a log counts as having reached that limit.
 	nearLimit = 0.9
 )
@@ -41,7 +41,7 @@ const (
 type ramp struct {
 	// bytes is the whole change. It is negative if the replica shrinks.
 	bytes float64
-	// rate is in bytes per second. It is 0 if the replica shrinks, or if the speed is unknown.
+	// rate is in bytes per second. It is 0 if the speed is unknown. growthOf sets it to 0 if the replica shrinks.
 	rate float64
 }
 
@@ -53,6 +53,12 @@ func (r ramp) after(d time.Duration) float64 {
 	return min(r.bytes, r.rate*d.Seconds())
 }
 
+// endsWithin reports whether the whole change is complete after the given time.
+func (r ramp) endsWithin(d time.Duration) bool { return r.after(d) == r.bytes }
+
+// stoppedAfter returns a ramp that has the same speed, but stops changing after the given time.
+func (r ramp) stoppedAfter(d time.Duration) ramp { return ramp{bytes: r.after(d), rate: r.rate} }
+
 // growth is how each replica of a partition changes in size.
 type growth struct {
 	// trend is the lasting change, and basis is the evidence for it.
@@ -62,7 +68,7 @@ type growth struct {
 	surge ramp
 	// isCyclic means that the log is at its retention limit. It grows only until Kafka deletes its oldest segment.
 	isCyclic bool
-	// isBrief means that the trend follows a write rate that is known to cover less than briefPeriod.
+	// isBrief means that the trend follows a write rate that is known to cover less than minRatePeriod.
 	isBrief bool
 }
 
@@ -97,14 +103,17 @@ func growthOfTopic(in *Inheritance, live, planned *Topic) (partitions []growth, 
 	}
 	partitions = make([]growth, len(planned.Partitions))
 	for i := range partitions {
-		switch exists := i < len(live.Partitions); {
-		case exists && followsRetention:
+		isAdded := i >= len(live.Partitions)
+		switch {
+		case isAdded:
+			if followsRetention {
+				partitions[i] = growthOfAdded(&live.Partitions[0], old, next)
+			}
+		case followsRetention:
 			partitions[i] = growthOf(&live.Partitions[i], old, next)
 			partitions[i].addSurge(&live.Partitions[i], next)
-		case exists && live.Partitions[i].hasMeanRate(): // A compacted or purged log has no trend, but it can surge.
+		case live.Partitions[i].hasMeanRate(): // A compacted or purged log has no trend, but it can surge.
 			partitions[i].addSurge(&live.Partitions[i], next)
-		case followsRetention: // The partition is new.
-			partitions[i] = growthOfAdded(&live.Partitions[0], old, next)
 		}
 	}
 	return partitions, isChanged
@@ -124,7 +133,7 @@ func markBriefRates(partitions []growth, live *Topic, snapshotPeriod time.Durati
 			measured = &live.Partitions[i]
 		}
 		covered := cmp.Or(measured.TrafficPeriod, snapshotPeriod)
-		g.isBrief = covered > 0 && covered < briefPeriod
+		g.isBrief = covered > 0 && covered < minRatePeriod
 	}
 }
 
@@ -154,9 +163,14 @@ func growthOf(p *Partition, old, next Retention) growth {
 	// The trend is flat or down. But a low rate can come from a quiet hour. So a partition is expected to shrink only
 	// as far as its retention forces it.
 	size := float64(p.Size.Bytes)
-	forcedChange := sizeKept(size, old, next) - size
-	smallerLoss := max(g.trend.bytes, forcedChange) // Both are negative, or 0.
-	return growth{trend: ramp{bytes: smallerLoss}}
+	lossByTrend := -g.trend.bytes
+	lossByRetention := size - sizeKept(size, old, next)
+	return shrinkingBy(min(lossByTrend, lossByRetention))
+}
+
+// shrinkingBy forecasts a log that loses the given bytes at once. Such a forecast has no rate, and is not cyclic.
+func shrinkingBy(bytes float64) growth {
+	return growth{trend: ramp{bytes: -bytes}, basis: SteadyRates}
 }
 
 // steadyGrowth forecasts a partition with a steady write rate. The log tends to the peak that the next retention
@@ -189,7 +203,7 @@ func guessedGrowth(p *Partition, old Limit, next Retention) growth {
 		return growth{}
 	}
 	room := next.peak() - size // It is negative if the log exceeds the new size limit, and +Inf without such a limit.
-	// addedSeconds is negative if the time limit gets shorter.
+	// addedSeconds is negative if the time limit gets shorter, and +Inf if the time limit is removed.
 	addedSeconds := next.Local.Seconds - old.Seconds
 	sizeLimitRises := next.Local.Bytes > old.Bytes && !math.IsInf(room, 1)
 	timeLimitRises := next.Local.Seconds > old.Seconds
@@ -204,14 +218,20 @@ func guessedGrowth(p *Partition, old Limit, next Retention) growth {
 		// then add nothing. But that is not certain, so forecast the growth at the measured rate.
 		return growth{trend: ramp{bytes: min(rate*addedSeconds, room), rate: rate}, basis: UnsteadyRates}
 	case hadTimeLimit:
-		impliedRate := size / old.Seconds // The log holds the writes of the old retention time.
-		return growth{trend: ramp{bytes: min(impliedRate*addedSeconds, room), rate: impliedRate}, basis: SizesOnly}
+		// Assume that the log holds the writes of the old retention time. For example, 7 GB under a limit of 7 days
+		// imply 1 GB per day. A limit of 10 days then adds 3 GB, and a limit of 5 days removes 2 GB.
+		impliedRate := size / old.Seconds
+		change := min(impliedRate*addedSeconds, room)
+		if change <= 0 {
+			return shrinkingBy(-change)
+		}
+		return growth{trend: ramp{bytes: change, rate: impliedRate}, basis: SizesOnly}
 	}
 	return growth{trend: ramp{bytes: min(0, room)}} // The log shrinks to the new size limit, or stays as it is.
 }
 
-// addSurge sets g.surge to the growth at the partition's current write rate, unless that rate is at most twice the
-// mean. With a surge, it also sets g.isCyclic anew, because the size that a time limit allows depends on the rate.
+// addSurge sets g.surge to the growth at the partition's current write rate. That rate is a surge if it is more than
+// twice the mean rate, or if the partition has no mean rate.
 func (g *growth) addSurge(p *Partition, r Retention) {
 	rate := float64(p.CurrentWriteRate.BytesPerSecond)
 	isOrdinary := p.hasMeanRate() && rate <= 2*float64(p.WriteRate.BytesPerSecond)
@@ -221,6 +241,7 @@ func (g *growth) addSurge(p *Partition, r Retention) {
 	size := float64(p.Size.Bytes)
 	if room := r.peakAt(rate) - size; room > 0 {
 		g.surge = ramp{bytes: min(room, rate*surgePeriod.Seconds()), rate: rate}
+		// A time limit allows a larger log at a higher rate. So check again whether the log is near its limit.
 		g.isCyclic = size >= nearLimit*r.Local.BytesAt(rate)
 	}
 }
@@ -241,15 +262,18 @@ func (p *Partition) hasSteadyRate(r Retention) bool {
 	coversDay := p.TrafficPeriod >= Day && !p.WriteRate.Approximate
 	hasDeletedRecords := p.Offsets != nil && p.Offsets.Earliest > 0
 	mayBePurged := hasDeletedRecords && !r.Local.IsReachedBy(p.Size) // A size limit would explain the deletions.
-	if coversDay || !mayBePurged {
+	if coversDay {
+		return true
+	}
+	if !mayBePurged {
 		return true
 	}
 	// The log may be purged. Trust the rate only if both the log and the measurement cover enough time: half of the
 	// retention time, but at most a day. A TrafficPeriod of 0 is unknown, and does not count against the rate.
 	neededSeconds := min(r.Local.Seconds/2, Day.Seconds())
 	secondsInLog := float64(p.Size.Bytes) / float64(max(1, p.WriteRate.BytesPerSecond))
-	isMeasuredBriefly := p.TrafficPeriod > 0 && p.TrafficPeriod.Seconds() <= neededSeconds
-	return secondsInLog > neededSeconds && !isMeasuredBriefly
+	isMeasuredLongEnough := p.TrafficPeriod <= 0 || p.TrafficPeriod.Seconds() > neededSeconds
+	return secondsInLog > neededSeconds && isMeasuredLongEnough
 }
 
 // growthOfAdded forecasts a partition that is added to a live topic. sibling is one of the existing partitions.

@@ -52,9 +52,9 @@ func (p *Partition) IsMovingTo(replicas []BrokerID) bool {
 	return p != nil && p.InFlight() && slices.Equal(p.Target(), replicas)
 }
 
-// UnderMinISR reports whether too many of the partition's replicas have fallen out of sync. It
-// ignores the replicas that a move is adding. To find out whether writes succeed, use
-// Snapshot.Writable, which counts them as Kafka does.
+// UnderMinISR reports whether the ISR is smaller than minISR. It caps minISR at the number of replicas
+// that the partition had before its move, so starting a move does not change the result. To find out
+// whether writes succeed, use Snapshot.Writable.
 func (p *Partition) UnderMinISR(minISR int) bool {
 	replicasBeforeMove := len(p.Replicas) - len(p.Adding)
 	return len(p.ISR) < min(minISR, replicasBeforeMove)

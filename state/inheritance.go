@@ -39,17 +39,19 @@ func (in *Inheritance) Inherited(key string) (value ConfigValue, known bool) {
 // therefore unknown if the live brokers have different defaults. If configs is nil, every value is
 // unknown.
 func (in *Inheritance) Effective(configs map[string]ConfigValue, key string) (value string, known bool) {
-	v, shown := configs[key]
-	switch {
-	case configs == nil:
-		return "", false
-	case !shown:
-		v, known = in.Inherited(key)
-		return v.Value, known
-	case v.Source != SourceTopic && !allHave(in.brokerValues(key), v.Value):
+	if configs == nil {
 		return "", false
 	}
-	return v.Value, true
+	v, shown := configs[key]
+	if !shown {
+		v, known = in.Inherited(key)
+		return v.Value, known
+	}
+	// The topic's value stands if it is an override, if all live brokers agree with it, or if no broker shows the key.
+	if v.Source == SourceTopic || allHave(in.brokerValues(key), v.Value) {
+		return v.Value, true
+	}
+	return "", false
 }
 
 // Assumed returns the effective value of a topic's config, or "" if its configs are unreadable. For a key that the
@@ -85,9 +87,8 @@ func (in *Inheritance) find(key string) *ConfigValue {
 	var seen []ConfigValue
 	for i := range in.snapshot.Topics {
 		v, isShown := in.snapshot.Topics[i].Config[key]
-		// A hosted cluster can force an override on a topic (see ConfigValue.Fixed). New topics
-		// probably get the same value, but that is not certain. So a forced value does not count as
-		// the default of a retention key, because those keys decide whether records are deleted.
+		// A hosted cluster can force a value on a topic. That value is Fixed, and its Source is not SourceTopic.
+		// New topics probably get the same value, but that is too uncertain for a key that can delete records.
 		isForcedRetention := v.Fixed && IsRetentionKey(key)
 		if isShown && v.Source != SourceTopic && !isForcedRetention {
 			seen = append(seen, v)

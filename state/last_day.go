@@ -14,8 +14,9 @@ import "time"
 //   - A new log, or one with a short retention: its size divided by the age of its oldest record. If writing has
 //     stopped, the size is divided by 24 hours.
 //   - A compacted log, or one that an application purges with DeleteRecords: the records per second since the day's
-//     oldest remaining record, times a sampled record size. If the time index misses the day's records, the rate is
-//     the size divided by 24 hours.
+//     oldest remaining record, times a sampled record size.
+//   - A compacted log that has records of the last day, although a lookup by time finds none: its size divided by
+//     24 hours.
 //   - A log without a record from the last day: 0, unless a sample finds writes with old timestamps.
 //   - A tiered log: the local size divided by the local retention time. With fewer than ten segments or an upload
 //     backlog, it is sampled.
@@ -30,6 +31,10 @@ const maxClockSkew = 5 * time.Minute
 
 // minSteadyPeriod is the shortest time that the records of a log must cover to show a steady rate.
 const minSteadyPeriod = time.Minute
+
+// minSteadyPeriodIfPurged replaces minSteadyPeriod for a log that an application purges, and whose sample has no
+// writes. Such a log keeps only its latest records, which may be the end of a burst.
+const minSteadyPeriodIfPurged = time.Hour
 
 // FirstRecord is the first record of a log whose timestamp is at or after OffsetQuery.Since. At is
 // zero if the log has no such record.
@@ -67,9 +72,10 @@ func (s *Snapshot) DayQueries(now time.Time) []OffsetQuery {
 func (s *Snapshot) RecentQueries(day FirstRecords) []OffsetQuery {
 	return s.queriesWhere(func(t *Topic, p *Partition, q *OffsetQuery) bool {
 		log := s.dayLog(t, p, day)
+		isCompactedAndSeemsIdle := log.coverage == noneOfDay && t.Compacted() && log.hasRecords()
 		q.Since = s.TakenAt.Add(-log.age / 4)
-		q.Newest = log.coverage == noneOfDay && t.Compacted() && log.hasRecords()
-		return log.coverage == partOfDay || q.Newest
+		q.Newest = isCompactedAndSeemsIdle // Newest takes precedence over Since.
+		return log.coverage == partOfDay || isCompactedAndSeemsIdle
 	})
 }
 
@@ -84,9 +90,9 @@ func (s *Snapshot) DaySampleQueries(day FirstRecords) []OffsetQuery {
 
 // MeasureLastDay sets the rates of all partitions to their mean over the last day. The first two
 // arguments are the answers to DayQueries and RecentQueries. If a log covers less than a day, its
-// rates are approximate, and Partition.TrafficPeriod says how much they cover. If an answer is
-// missing, the rates are unknown. Each consumer group that keeps up counts as reading all that is
-// written.
+// rates are approximate, and Partition.TrafficPeriod says how much they cover. If a required
+// answer is missing, the rates are unknown. Each consumer group that keeps up counts as reading all
+// that is written.
 func (s *Snapshot) MeasureLastDay(day, recent FirstRecords, samples *Samples) {
 	s.TrafficPeriod = Day
 	lowOnSpace := s.BrokersLowOnSpace()
@@ -99,12 +105,11 @@ func (s *Snapshot) MeasureLastDay(day, recent FirstRecords, samples *Samples) {
 			log.sample, log.topicGrowth = samples.of(tp)
 			recentRecord, isAnswered := recent[tp]
 			log.recent = recentRecord
-			var w writes // The writes stay unknown if the log needs an answer to its recent query, and has none.
-			needsRecent := log.coverage == partOfDay
-			if isAnswered || !needsRecent {
-				w = log.writes()
+			if lacksRecentAnswer := log.coverage == partOfDay && !isAnswered; lacksRecentAnswer {
+				p.setRates(writes{}) // The rates are unknown.
+			} else {
+				p.setRates(log.writes())
 			}
-			p.setRates(w)
 			if p.isOnAny(lowOnSpace) {
 				current := log.sampledWrites()
 				p.CurrentWriteRate = rateOf(current.records, current.recordSize, current.period)
@@ -267,10 +272,10 @@ func (l dayLog) partialWrites() writes {
 	}
 
 	// No sample shows that writing continues, so the records may come from a burst. Spread them over the whole day if
-	// the writes have stopped, or cover too little time to be called steady. A purged log must cover an hour.
+	// the writes have stopped, or cover too little time to be called steady.
 	steadyPeriod := minSteadyPeriod
-	if !l.topic.Compacted() && l.isPurged() {
-		steadyPeriod = time.Hour
+	if isOnlyPurged := !l.topic.Compacted() && l.isPurged(); isOnlyPurged {
+		steadyPeriod = minSteadyPeriodIfPurged
 	}
 	burstHasEnded := l.recent.At.IsZero()
 	if burstHasEnded || l.age < steadyPeriod {
@@ -300,13 +305,15 @@ func (l dayLog) idleWrites() writes {
 // lookup can be wrong, so the log's newest record decides. See Snapshot.RecentQueries.
 func (l dayLog) compactedWrites() writes {
 	newest := l.recent
-	ageOfNewest := l.At.Sub(newest.At) // l.At is the time of the snapshot. Without a record, the age is centuries.
-	if ageOfNewest < Day {             // The lookup was wrong. Count the whole log as the day's writes.
+	hasNewest := !newest.At.IsZero()
+	snapshotTime := l.At
+	if hasNewest && snapshotTime.Sub(newest.At) < Day {
+		// The lookup was wrong. Count the whole log as the day's writes.
 		return writes{records: l.Latest - l.Earliest, recordSize: l.meanRecordSize(), period: Day, approximate: true}
 	}
 	// The log is certainly idle only if nothing but a transaction marker follows the newest record.
 	const recordAndMarker = 2
-	isCertainlyIdle := !newest.At.IsZero() && newest.Offset >= l.Latest-recordAndMarker
+	isCertainlyIdle := hasNewest && newest.Offset >= l.Latest-recordAndMarker
 	return writes{period: Day, approximate: !isCertainlyIdle}
 }
 
@@ -323,7 +330,7 @@ func (l dayLog) localWrites() (writes, bool) {
 		maxSampleRatio     = 30
 	)
 	retention := l.topic.shownRetention().Local.Seconds
-	hasUsableRetention := retention >= 1 && retention <= maxTrafficPeriod.Seconds()
+	hasUsableRetention := retention >= 1 && retention <= maxUsableRetention.Seconds()
 	hasLostFirstRecords := l.Earliest > 0
 	isAtTimeLimit := hasUsableRetention && hasLostFirstRecords && !l.isAtByteLimit()
 	if !l.topic.Tiered() || !isAtTimeLimit {

@@ -59,9 +59,11 @@ func (l *Load) add(p *Partition, broker BrokerID) {
 	}
 }
 
-// NetworkUsage returns the traffic of each live broker with the rates from s and the placement from layout. Both can
-// be the same snapshot. Every replica receives the writes. The leader sends the writes to each follower, and the reads
-// to consumers. The copying of moves in flight is not included.
+// NetworkUsage returns the traffic of each live broker. The rates come from s, and the replicas and leaders come from
+// layout. Pass s as layout for the current traffic, or the snapshot after a plan to predict the traffic.
+//
+// Every replica receives the writes. The leader sends the writes to each follower, and the reads to consumers. The
+// copying of moves in flight is not included.
 //
 // A sum is unknown if one of its partitions has an unknown rate. Without any rates, the
 // result is nil.
@@ -107,15 +109,15 @@ type networkSum struct{ in, out rateSum }
 // add adds the traffic of one partition, with the rates of the measured partition and the brokers of the placed one.
 func (sums networkSums) add(measured, placed *Partition) {
 	live := slices.DeleteFunc(slices.Clone(placed.Target()), func(id BrokerID) bool {
-		isDown := sums[id] == nil
-		return isDown || slices.Contains(placed.Offline, id)
+		_, isAlive := sums[id]
+		return !isAlive || slices.Contains(placed.Offline, id)
 	})
 	if placed.Leader == NoLeader || len(live) == 0 {
 		return // An offline partition has no traffic.
 	}
 	leader := placed.Leader
 	if !slices.Contains(live, leader) {
-		leader = live[0] // A move in flight removes the current leader.
+		leader = live[0] // The current leader is down, or a move in flight removes it.
 	}
 	sums[leader].out.add(measured.ReadRate)
 	for _, id := range live {

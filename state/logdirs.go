@@ -107,8 +107,8 @@ type AlterLogDir struct {
 	Path   string   `json:"path"`
 }
 
-// AddReplica records what a broker reports about its replica. If that broker has only one log dir, the path is not
-// stored.
+// AddReplica records what a broker reports about its replica, in p.Future, p.LogDirs, p.Size and p.Copied. It does
+// not change p.Replicas. If the broker has only one log dir, p.LogDirs gets no entry.
 func (p *Partition) AddReplica(r ReplicaSize, logDirCount int) {
 	if !slices.Contains(p.Replicas, r.Broker) {
 		return // The broker is about to delete this replica.
@@ -124,17 +124,19 @@ func (p *Partition) AddReplica(r ReplicaSize, logDirCount int) {
 		p.LogDirs = append(p.LogDirs, ReplicaDir{Broker: r.Broker, Path: r.Dir})
 		p.LogDirs.Sort()
 	}
-	if isSizeUnknown := r.Bytes < 0; isSizeUnknown {
-		return
+	if r.Bytes < 0 {
+		return // The size is unknown.
 	}
 	if r.Broker == p.Leader {
 		p.Size = KnownSize(r.Bytes)
 	}
-	// Copied holds the progress of the replicas that a move is adding, and of those that are out of sync.
+	// Copied holds the progress of two kinds of replicas:
+	//   - A replica that is out of sync. Without an entry, its progress is unknown.
+	//   - A replica that a move is adding. Without an entry, it has 0 bytes.
 	isAdded := slices.Contains(p.Adding, r.Broker)
-	lags := !isAdded && !slices.Contains(p.ISR, r.Broker)
-	hasBegunCopy := isAdded && r.Bytes > 0 // For an added replica, a missing entry in Copied already means 0 bytes.
-	if lags || hasBegunCopy {
+	isOutOfSync := !isAdded && !slices.Contains(p.ISR, r.Broker)
+	hasBegunCopy := isAdded && r.Bytes > 0
+	if isOutOfSync || hasBegunCopy {
 		if p.Copied == nil {
 			p.Copied = map[BrokerID]int64{}
 		}

@@ -2,7 +2,7 @@ package state
 
 // CapsMinISR reports whether the cluster caps the min ISR at a partition's number of replicas; see
 // Snapshot.MinISRCapped. If that is unknown, it returns true. This is the cautious answer, because
-// on such a cluster a move that adds replicas can raise the required ISR and stop producers.
+// with the cap, a move that adds replicas can raise the required ISR and stop producers.
 func (s *Snapshot) CapsMinISR() bool { return s.MinISRCapped == nil || *s.MinISRCapped }
 
 // RequiredISR returns how many replicas of a partition must be in sync for acks=all writes, given

@@ -130,15 +130,17 @@ func (p *Partition) normalize() error {
 		return errors.New("a move would remove all replicas")
 	}
 	p.LogDirs.Sort()
+	isReplica := func(b BrokerID) bool { return slices.Contains(p.Replicas, b) }
+	anyBroker := func(BrokerID) bool { return true }
 	return cmp.Or(
 		p.checkFigures(),
-		sortSet("isr", &p.ISR, p.Replicas),
-		sortSet("adding", &p.Adding, p.Replicas),
-		sortSet("removing", &p.Removing, p.Replicas),
+		sortSet("isr", &p.ISR, isReplica),
+		sortSet("adding", &p.Adding, isReplica),
+		sortSet("removing", &p.Removing, isReplica),
 		// Offline and ELR can come from another response than the replicas, so they may name a broker that is no
-		// longer a replica. Checking each against itself allows any broker.
-		sortSet("offline", &p.Offline, p.Offline),
-		sortSet("elr", &p.ELR, p.ELR),
+		// longer a replica.
+		sortSet("offline", &p.Offline, anyBroker),
+		sortSet("elr", &p.ELR, anyBroker),
 	)
 }
 
@@ -174,7 +176,7 @@ func (p *Partition) checkFigures() error {
 
 // sortSet sorts a set of brokers, and checks that it has no duplicates and only allowed brokers. An empty set becomes
 // nil. Errors call the set by the given name.
-func sortSet(name string, set *[]BrokerID, allowed []BrokerID) error {
+func sortSet(name string, set *[]BrokerID, isAllowed func(BrokerID) bool) error {
 	if len(*set) == 0 {
 		if *set != nil { // A normalized snapshot can be shared, so it must not be written to.
 			*set = nil
@@ -186,7 +188,7 @@ func sortSet(name string, set *[]BrokerID, allowed []BrokerID) error {
 		if i > 0 && b == (*set)[i-1] {
 			return fmt.Errorf("%s: broker %d is listed twice", name, b)
 		}
-		if b < 0 || !slices.Contains(allowed, b) {
+		if b < 0 || !isAllowed(b) {
 			return fmt.Errorf("%s: broker %d is not a replica", name, b)
 		}
 	}

@@ -43,7 +43,7 @@ var OptionalAPIs = []API{
 // OptionalConfigs are the topic configs that ballast itself uses, and that some clusters lack.
 var OptionalConfigs = []string{FollowerList, LeaderList, MinISRConfig}
 
-// Lacks reports whether the cluster does not offer a request.
+// Lacks reports whether the cluster does not offer one of OptionalAPIs.
 func (s *Snapshot) Lacks(api API) bool { return slices.Contains(s.NotOffered.Requests, api.Name) }
 
 // LacksConfig reports whether the cluster does not offer one of OptionalConfigs.
@@ -58,10 +58,13 @@ func (s *Snapshot) MarkNotOffered(api API) {
 	}
 }
 
-// Hosted reinterprets the snapshot for a cluster that places replicas itself. Such a cluster often denies the requests
-// for reassignments, log dirs and the quorum to everybody. The result therefore lists these denials as not offered
-// instead of unread. All other failed reads stay unread. Denied log dirs also stay unread if any broker reports its log
-// dirs. The result shares its data with s.
+// Hosted reinterprets the snapshot for a cluster that places replicas itself. Such a cluster often denies some
+// requests to everybody. So Hosted moves the denials of these requests from Unread to NotOffered:
+//   - ListPartitionReassignments
+//   - DescribeQuorum
+//   - DescribeLogDirs, if no broker reports its log dirs
+//
+// The result shares its data with s.
 func (s *Snapshot) Hosted() *Snapshot {
 	out := *s
 	out.Unread = nil
@@ -88,7 +91,8 @@ func (s *Snapshot) MovesUnknown() bool {
 
 // DeniesMoves reports whether the cluster lacks or denies ListPartitionReassignments.
 func (s *Snapshot) DeniesMoves() bool {
-	return s.Hosted().Lacks(ListReassignmentsAPI) // Hosted makes a denied request count as a lacking one.
+	isDenial := func(u Unread) bool { return u.What == PartReassignments && u.Cause.IsDenial() }
+	return s.Lacks(ListReassignmentsAPI) || slices.ContainsFunc(s.Unread, isDenial)
 }
 
 // HostedFactor returns the replication factor of a topic in a cluster that places replicas itself,

@@ -20,10 +20,12 @@ func (s *Snapshot) BindingQuota(clients Entity, key string) (quota Entity, value
 }
 
 // matching returns the entities whose quotas can apply to q, in the order in which Kafka tries them. A nil name stands
-// for Kafka's default entity.
+// for Kafka's <default>, which differs from a missing key:
 //
-// If q omits the user or the client id, the default takes its place. For example, if q has only a user, client is nil
-// and the first two entries are equal. The duplicate is harmless, because the first match wins.
+//	{QuotaPrincipal: user, QuotaClientID: nil}  is /users/<user>/clients/<default>
+//	{QuotaPrincipal: user}                      is /users/<user>
+//
+// If q lacks the user or the client id, the list has duplicates. They are harmless, because the first match wins.
 func (q QuotaEntity) matching() []QuotaEntity {
 	if ip, hasIP := q[QuotaIP]; hasIP {
 		return []QuotaEntity{{QuotaIP: ip}, {QuotaIP: nil}}

@@ -9,8 +9,8 @@ type ReplicaState int
 const (
 	// InSync means that the replica is in the ISR.
 	InSync ReplicaState = iota + 1
-	// Arriving means that a move is adding the replica, or would have to add it. The replica will
-	// be in sync when that move ends.
+	// Arriving means that a move is adding the replica, or that the broker has no replica of the partition yet.
+	// The replica will be in sync once a move has added it.
 	Arriving
 	// Lagging means that the replica is not in the ISR, although its broker is running.
 	Lagging

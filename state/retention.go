@@ -17,7 +17,8 @@ type Limit struct{ Seconds, Bytes float64 }
 
 // BytesAt returns how many bytes fit within the limit at a write rate, which is in bytes per second.
 func (l Limit) BytesAt(rate float64) float64 {
-	finiteSeconds := min(l.Seconds, math.MaxInt64) // A rate of 0 times +Inf would be NaN.
+	const practicallyForever = float64(math.MaxInt64)
+	finiteSeconds := min(l.Seconds, practicallyForever) // A rate of 0 times +Inf would be NaN.
 	return min(rate*finiteSeconds, l.Bytes)
 }
 

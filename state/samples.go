@@ -24,9 +24,10 @@ type logGrowth struct {
 	hasShrunk bool
 }
 
-// recordSize returns the mean size of the new records in bytes. If there were none, it returns the
-// mean size of the records in the given log. It returns 0, for unknown, if records were written, but compaction
-// or retention shrank the log at the same time and so hid their size.
+// recordSize returns the size of a record in bytes. The first case that applies decides:
+//   - If the logs gained bytes and records, it is the mean size of the new records.
+//   - If compaction or retention shrank a log during writes, it is 0, for unknown.
+//   - Otherwise, it is the mean size of the records in the given log.
 func (g logGrowth) recordSize(log LogReading) float64 {
 	switch {
 	case g.bytes > 0 && g.records > 0:

@@ -82,11 +82,11 @@ type Snapshot struct {
 	// for is missing.
 	Values map[string]*ValueSet
 
-	// LastApplied lists the Git commits of the configuration that are in effect. Its first entry is the commit that
-	// was applied most recently after a merge. It is nil if that commit is unknown.
+	// LastApplied lists the Git commits of the configuration that are in effect, the latest first. It is nil if the
+	// latest one is unknown.
 	//
-	// Older commits follow, the latest first, if parts of them are still in effect. For example, a team's folder is valid
-	// in commit A, but has errors in the next commit, B. That folder stays as it was in A, so the list is B, A.
+	// An older commit stays in the list while a part of it is in effect. For example, a team's folder is valid in
+	// commit A, but has errors in the next commit, B. That folder stays as it was in A, so the list is B, A.
 	LastApplied []AppliedCommit
 
 	// NotOffered has the features of Kafka that this cluster lacks.
@@ -115,7 +115,7 @@ type AppliedCommit struct {
 	// Dir is the path of the configuration in its repository.
 	Dir string `json:"directory"`
 	// Teams is set for the older commits in Snapshot.LastApplied. It names the teams whose folders
-	// must be read from this commit, in addition to the top folder.
+	// must be read from this commit. The files directly in Dir are always read.
 	Teams []string `json:"teams,omitempty"`
 }
 
@@ -226,8 +226,8 @@ func KnownSize(n int64) Size { return Size{Bytes: n, Known: true} }
 type ConfigValue struct {
 	Value  string       `json:"value"`
 	Source ConfigSource `json:"source"`
-	// Fixed marks an override that a hosted cluster has set, and that nobody can remove. Its Source
-	// is SourceStatic.
+	// Fixed marks a read-only value that a hosted cluster has set on a topic. Nobody can remove the value, so it does
+	// not count as an override, and its Source is SourceStatic.
 	Fixed bool `json:"fixed,omitempty"`
 }
 
@@ -261,7 +261,7 @@ func (s *Snapshot) Topic(name string) *Topic {
 	return &s.Topics[i]
 }
 
-// Partition returns a partition, or nil. The snapshot must be normalized.
+// Partition returns a partition, or nil. The snapshot must be sorted; see Normalize.
 func (s *Snapshot) Partition(tp TopicPartition) *Partition {
 	t := s.Topic(tp.Topic)
 	if t == nil || tp.Partition < 0 || int(tp.Partition) >= len(t.Partitions) {
@@ -400,7 +400,8 @@ func Overlap(a, b []BrokerID) bool {
 	return slices.ContainsFunc(a, func(id BrokerID) bool { return slices.Contains(b, id) })
 }
 
-// Union appends the brokers that a list does not have yet.
+// Union appends the brokers that a list does not have yet. Like append, it can write to the list's array.
+// It does not remove duplicates within more.
 func Union(list []BrokerID, more ...BrokerID) []BrokerID {
 	return append(list, Without(more, list)...)
 }
@@ -422,7 +423,7 @@ func TopicID(id [16]byte) string {
 // ShownConfigKeys returns the config keys that any topic shows, sorted. Some services show only a
 // selection, so it returns nil if there are too few keys to be the complete list.
 func (s *Snapshot) ShownConfigKeys() []string {
-	const minKafkaKeys = 20 // Every release since Kafka 1.0 has more topic configs.
+	const minKafkaKeys = 20 // Every release since Kafka 1.0 has more than 20 topic configs.
 	keys := map[string]bool{}
 	for i := range s.Topics {
 		for key := range s.Topics[i].Config {

@@ -42,9 +42,11 @@ func (p *Partition) CopySize() Size {
 
 func (b *Broker) skipsTiered() bool { return isTrue(b.Config[SkipTieredConfig]) }
 
-// CannotStartCopy reports whether a new replica on a broker would wait for the partition's next record. With
-// SkipTieredConfig, the replica asks the leader for the first offset that is not uploaded yet. A leader without local
-// records has no such offset, as seen on Kafka 4.4. The broker can be nil.
+// CannotStartCopy reports whether a copy to a broker would be stuck until a producer writes to the partition.
+// The broker can be nil.
+//
+// With SkipTieredConfig, a new replica asks the leader for the first offset that is not uploaded yet. If all records
+// are only in tiered storage, the leader has no such offset. This was seen on Kafka 4.4.
 func (t *Topic) CannotStartCopy(p *Partition, to *Broker) bool {
 	isLocalLogEmpty := p.Size == KnownSize(0)
 	mayHaveHadRecords := p.Offsets == nil || p.Offsets.Earliest > 0 // A log that was never written starts at 0.
@@ -72,8 +74,11 @@ func (t *Topic) StartOf(p *Partition) int64 {
 }
 
 // Lag returns how many of a partition's records come after a committed offset. The partition must have offsets.
-func (t *Topic) Lag(p *Partition, committed int64) int64 {
-	return max(0, p.Offsets.Latest-max(committed, t.StartOf(p)))
+func (t *Topic) Lag(p *Partition, committed int64) int64 { return t.recordsFrom(p, committed) }
+
+// recordsFrom counts the records of a partition from an offset on, both in tiered storage and on the disks.
+func (t *Topic) recordsFrom(p *Partition, offset int64) int64 {
+	return max(0, p.Offsets.Latest-max(offset, t.StartOf(p)))
 }
 
 // RemoteRecords returns how many records of the topic are only in tiered storage, or false if that is unknown.
@@ -109,8 +114,10 @@ func (t *Topic) RemoteSize() Size {
 	for i := range t.Partitions {
 		localRecords += t.Partitions[i].Offsets.Latest - t.Partitions[i].Offsets.Earliest
 	}
-	// All local records of the topic count as one log that starts at offset 0.
-	recordSize := LogReading{Offsets: Offsets{Latest: localRecords}, Size: t.Size()}.meanRecordSize()
+	if localRecords <= 0 {
+		return Size{}
+	}
+	recordSize := float64(t.Size().Bytes) / float64(localRecords)
 	return Size{Bytes: wholeBytes(float64(remote) * recordSize), Known: recordSize > 0}
 }
 
@@ -125,16 +132,16 @@ func (t *Topic) WholeSize(p *Partition) Size {
 		return p.Size
 	}
 	recordSize := LogReading{Offsets: p.Offsets.Offsets, Size: p.Size}.meanRecordSize()
-	records := t.Lag(p, 0) // The lag of a consumer at offset 0 is the number of all records, local and remote.
+	records := t.recordsFrom(p, 0)
 	return Size{Bytes: wholeBytes(float64(records) * recordSize), Known: recordSize > 0}
 }
 
 // RegrownSizes estimates the local size that each partition of a tiered topic will grow back to. A new replica that has
 // skipped the tiered records starts small, and grows until it holds the whole local retention.
 //
-// The estimate assumes that a partition's size is proportional to its latest offset, and takes the largest partition as
-// the reference. If the largest has 10 GB at offset 1000, a partition at offset 500 is expected to reach 5 GB. The
-// result is nil if sizes or offsets are unknown.
+// A partition that gets half as many writes keeps half as many bytes. The estimate takes the latest offset as the
+// measure of writes, and the largest partition as the reference. If the largest has 10 GB at offset 1000, a partition
+// at offset 500 is expected to reach 5 GB. The result is nil if sizes or offsets are unknown.
 func (t *Topic) RegrownSizes() (bytes []int64) {
 	isUnread := func(p Partition) bool { return p.Offsets == nil || !p.Size.Known }
 	if len(t.Partitions) == 0 || slices.ContainsFunc(t.Partitions, isUnread) {

@@ -9,14 +9,14 @@ import (
 // ConfigType is the type of a Kafka config, by Kafka's own name (ConfigDef.Type).
 type ConfigType string
 
-// These are the types of topic configs. The order of the items in a list does not matter.
+// These are the types of topic configs.
 const (
 	TypeString  ConfigType = "STRING"
 	TypeInt     ConfigType = "INT"
 	TypeLong    ConfigType = "LONG"
 	TypeDouble  ConfigType = "DOUBLE"
 	TypeBoolean ConfigType = "BOOLEAN"
-	TypeList    ConfigType = "LIST"
+	TypeList    ConfigType = "LIST" // The order of the items in such a value does not matter.
 )
 
 // TopicConfig describes a topic config, as Kafka's class LogConfig does.
@@ -48,7 +48,7 @@ func words(valid ...string) ValidValues     { return ValidValues{Words: valid} }
 func between(low, high float64) ValidValues { return ValidValues{Min: low, Max: high} }
 func atLeast(low float64) ValidValues       { return between(low, math.Inf(1)) }
 
-// TopicConfigs are the public topic configs of Kafka 4.4.0, sorted by name.
+// TopicConfigs are the public topic configs of Kafka 4.4.0. TopicConfigNamed needs them sorted by name.
 var TopicConfigs = []TopicConfig{
 	{"cleanup.policy", TypeList, "delete", "log.cleanup.policy", words("compact", "delete")},
 	{"compression.gzip.level", TypeInt, "-1", "compression.gzip.level", ValidValues{Min: 1, Max: 9, Also: "-1"}},

@@ -15,9 +15,9 @@ import (
 // maxRate caps a rate, so that sums of rates cannot overflow. No real partition comes near this many bytes per second.
 const maxRate = 1 << 38
 
-// maxTrafficPeriod is the longest local retention from which localWrites computes a rate. A longer retention is as good
-// as unlimited.
-const maxTrafficPeriod = 3650 * Day
+// maxUsableRetention is the longest local retention from which localWrites computes a rate. A longer retention is as
+// good as unlimited.
+const maxUsableRetention = 3650 * Day
 
 // TrafficParts are the parts of a cluster that must be read to compute the rates.
 var TrafficParts = []Part{PartOffsets, PartGroups, PartGroupOffsets}
@@ -73,8 +73,8 @@ func (s *Snapshot) queriesWhere(keep func(*Topic, *Partition, *OffsetQuery) bool
 	for i := range s.Topics {
 		t := &s.Topics[i]
 		tiered := t.Tiered()
-		for id := range t.Partitions {
-			p := &t.Partitions[id]
+		for j := range t.Partitions {
+			p := &t.Partitions[j]
 			q = OffsetQuery{TopicPartition: TopicPartition{Topic: t.Name, Partition: p.ID}, Leader: p.Leader, Tiered: tiered}
 			if keep(t, p, &q) {
 				queries = append(queries, q)
@@ -203,11 +203,12 @@ func (s *Snapshot) MeasureTraffic(earlier *Snapshot, samples *Samples) {
 		size := recordSize(before, after)
 		isCompacted := topic.Compacted()
 		if isCompacted {
-			_, topicGrowth := samples.of(tp)
-			if topicGrowth.records == 0 { // The samples saw no writes, so use this log's growth between the snapshots.
-				topicGrowth.add(before, after)
+			_, growth := samples.of(tp) // This is a copy of the sampled growth of the whole topic.
+			if growth.records == 0 {
+				// The samples saw no writes, so use this partition's growth between the snapshots.
+				growth.add(before, after)
 			}
-			size = topicGrowth.recordSize(after)
+			size = growth.recordSize(after)
 		}
 		p.WriteRate = rateOf(after.Latest-before.Latest, size, period)
 		if p.isOnAny(lowOnSpace) {

@@ -143,15 +143,16 @@ type Part string
 const (
 	// PartTopic is whether one topic exists, and its partitions.
 	PartTopic Part = "topic"
-	// PartTopicList is unread if topics may exist that ballast cannot see.
+	// PartTopicList is the list of all topics. It is unread if topics may exist that ballast cannot see.
 	PartTopicList    Part = "topic_list"
 	PartTopicConfig  Part = "topic_config"
 	PartBrokerConfig Part = "broker_config"
 	PartLogDirs      Part = "log_dirs"
-	// PartReplicas is unread if a broker has replicas of topics that ballast cannot see.
+	// PartReplicas is the list of all replicas on one broker. It is unread if the broker has replicas of topics that
+	// ballast cannot see.
 	PartReplicas      Part = "replicas"
 	PartReassignments Part = "reassignments"
-	// PartMetadata is unread if the brokers disagree about the metadata.
+	// PartMetadata is the current metadata. It is unread if the brokers disagree about the metadata.
 	PartMetadata      Part = "metadata"
 	PartFencedBrokers Part = "fenced_brokers"
 	PartELR           Part = "elr"
@@ -239,16 +240,16 @@ func NewUnread(what Part, name string, err error) Unread {
 	if noAnswer, ok := errors.AsType[*NoAnswerError](err); ok {
 		u.Reason, u.Address = noAnswer.Error(), noAnswer.Address
 	}
-	refusal, isRefusal := errors.AsType[*Error](err)
-	if !isRefusal {
+	kafkaErr, hasErrorCode := errors.AsType[*Error](err)
+	if !hasErrorCode {
 		return u
 	}
 	right, lacksRight := u.MissingRight()
 	switch {
 	case lacksRight: // The broker's message is left out, since it can be a dump of the request.
-		u.Reason = fmt.Sprintf("%s: needs %s on the %s", refusal.Name, right.Operation, right.kind())
-	case u.Cause == CauseDown && refusal.Message != "":
-		u.Reason = refusal.Message
+		u.Reason = fmt.Sprintf("%s: needs %s on the %s", kafkaErr.Name, right.Operation, right.kind())
+	case u.Cause == CauseDown && kafkaErr.Message != "": // The message is enough, such as "broker 3 is not alive".
+		u.Reason = kafkaErr.Message
 	}
 	return u
 }

@@ -101,10 +101,10 @@ func (q QuotaEntity) principal() string {
 	return ""
 }
 
-// selectors returns the HCL attributes that select the entity. It returns nil if the entity is only
-// a named user, such as "User:app", because the block's label is then enough.
+// selectors returns the HCL attributes that select the entity. It returns nil if the block's label is
+// enough. That is so if the entity is only a user whose name needs no escaping, such as "User:app".
 func (q QuotaEntity) selectors() map[string]string {
-	if isOnlyNamedUser := q.principal() == q.String(); isOnlyNamedUser {
+	if principalIsWholeName := q.principal() == q.String(); principalIsWholeName {
 		return nil
 	}
 	selectors := map[string]string{}
@@ -132,6 +132,7 @@ var BrokerDefaults = &ValueKind{
 	IsSingle: true,
 	ToRead:   Right{Operation: OpDescribeConfigs},
 	ToWrite:  Right{Operation: OpAlterConfigs},
+	// An undeclared key is removed from the cluster only if topics inherit it, such as log.retention.ms.
 	LeavesUndeclaredKey: func(k *ValueKey) bool {
 		isInheritedByTopics := k.Topic != ""
 		return !isInheritedByTopics

@@ -47,14 +47,14 @@ type ValueKey struct {
 	Name string
 	Type ConfigType
 	Unit Unit
-	// Topic is the topic config that inherits this key's value, or "".
+	// Topic is the name of the topic config that inherits this key's value, or "".
 	Topic string
 }
 
 // Unit is what a number counts.
 type Unit int
 
-// The units.
+// The units that a ValueKey can have.
 const (
 	NoUnit Unit = iota
 	Milliseconds
@@ -86,8 +86,10 @@ func (k *ValueKind) Removes(name string) bool {
 	if key == nil {
 		return false
 	}
-	stays := k.LeavesUndeclaredKey != nil && k.LeavesUndeclaredKey(key)
-	return !stays
+	if k.LeavesUndeclaredKey == nil {
+		return true
+	}
+	return !k.LeavesUndeclaredKey(key)
 }
 
 // IsInherited reports whether topics inherit some of the kind's keys.
@@ -188,7 +190,10 @@ func (s *Snapshot) shownDefaults() map[string]string {
 			continue
 		}
 		// If no broker shows the value, take it from the first topic that inherits it.
-		for i := 0; i < len(s.Topics) && shown[key.Name] == ""; i++ {
+		for i := range s.Topics {
+			if isFound := shown[key.Name] != ""; isFound {
+				break
+			}
 			if v := s.Topics[i].Config[key.Topic]; v.Source == SourceCluster {
 				shown[key.Name] = v.Value
 			}

@@ -18,7 +18,8 @@ import (
 
 // Applied is the outcome of Apply.
 type Applied struct {
-	// Exit is apply.ExitDone only if everything that was asked for is applied and recorded.
+	// Exit is apply.ExitDone only if everything that was asked for is applied and recorded. The exception is a
+	// merge that only postpones changes which an earlier CI job has already reported.
 	Exit apply.Exit
 	// Plan is nil if Apply failed before it had a plan.
 	Plan *plans.Plan
@@ -53,9 +54,8 @@ func Apply(ctx context.Context, o Options, request ApplyRequest) (Applied, error
 	case a.Unapplied != nil, a.Unrecorded != nil:
 		a.Exit = apply.ExitStopped
 	case isUnfinishedMerge:
-		// An unfinished merge normally sets Unapplied, and fails in the case above. The exception is a run that has
-		// only postponed changes, all of which an earlier CI job has already reported. That run succeeds, so that a
-		// waiting change does not fail every later job. See mergeRun.unappliedError.
+		// Unapplied is nil, so an earlier CI job has already reported each postponed change. This run succeeds, so
+		// that a waiting change does not fail every later job. See mergeRun.unappliedError.
 		a.Exit = apply.ExitDone
 	default:
 		a.Exit = a.Result.Exit
@@ -183,7 +183,9 @@ func (r *applyRun) useSavedPlan(ctx context.Context) (err error) {
 	if err := r.connectForOlderPlan(ctx); err != nil {
 		return err
 	}
-	return cmp.Or(r.ws.checkLabel("plan", r.Plan.Cluster.Name), r.useJournalOfPlan())
+	labelErr := r.ws.checkLabel("plan", r.Plan.Cluster.Name)
+	journalErr := r.useJournalOfPlan()
+	return cmp.Or(labelErr, journalErr)
 }
 
 // checkDirOfPlan returns an error if neither a configuration nor a flag names the cluster for a saved plan.
@@ -212,7 +214,8 @@ func (r *applyRun) checkDirOfPlan() error {
 // connectForOlderPlan connects to the cluster for a saved or resumed plan. Errors in the configuration matter
 // only if they concern that plan. The method approve checks for those errors later.
 func (r *applyRun) connectForOlderPlan(ctx context.Context) error {
-	r.ws.scope = plans.Only() // With an empty scope, an error in one topic's block does not prevent the connection.
+	emptyScope := plans.Only()
+	r.ws.scope = emptyScope // So an error in one topic's block does not prevent the connection.
 	if err := r.ws.connect(ctx); err != nil {
 		return err
 	}

@@ -28,7 +28,7 @@ func (r *applyRun) approve(ctx context.Context, p *plans.Plan, live *state.Snaps
 	if isNewPlan {
 		// This process has just made the plan from the configuration, so only the checkout needs another check.
 		// A CI job may have applied a newer commit while this process waited for confirmation or for the lock.
-		// That stops even a confirmed run, because the person who confirmed it did not know of the commit.
+		// Such a commit stops even a confirmed run, because the person who confirmed the run did not know of it.
 		return r.checkCheckout(ctx, failIfBehind)
 	}
 	if r.request.Resume {
@@ -59,14 +59,13 @@ func (r *applyRun) checkPlan() error {
 	return apply.CheckPlan(p)
 }
 
-// checkUnattendedLosses refuses -auto-approve for a plan that deletes records, on a cluster where CI jobs run
-// `apply -changed`. For example, a merge lowers a retention with allow_data_loss, and somebody later raises it by hand.
+// checkUnattendedLosses refuses -auto-approve for a plan with an unrequested loss of records. A loss is requested if
+// -target names the setting, or if a merged change of the setting is still pending.
+//
+// For example, a merge lowers a retention with allow_data_loss, and somebody later raises the retention by hand.
 // The old allow_data_loss must not let an unattended run lower it again.
 //
-// The loss is allowed if -target names the setting, or if a merged change of the setting is still pending.
-//
-// With -local-journal, or if the journal could not be read, it is unknown whether such jobs run. The check then
-// assumes that they do.
+// The check applies only if CI jobs may run `apply -changed` on the cluster.
 func (r *applyRun) checkUnattendedLosses(ctx context.Context, live *state.Snapshot) error {
 	if !r.request.AutoApprove || r.rehearsal != nil {
 		return nil
@@ -74,7 +73,7 @@ func (r *applyRun) checkUnattendedLosses(ctx context.Context, live *state.Snapsh
 	getsMerges := len(r.ws.Journal.LastRead().Cursors()) > 0 // A cursor records the last commit that a job has applied.
 	isLocal := r.ws.Options.LocalJournal != ""
 	isUnread := live.IsUnread(state.PartJournal)
-	mayGetMerges := getsMerges || isLocal || isUnread
+	mayGetMerges := getsMerges || isLocal || isUnread // A local or unread journal can hide the cursors.
 	if !mayGetMerges {
 		return nil
 	}
@@ -143,7 +142,7 @@ func (r *applyRun) checkDeclarationErrors() error {
 
 // checkDeclared refuses a resumed plan that makes a change which the configuration does not declare. Otherwise
 // anyone who can write to a shared journal could change topics. A saved plan can differ from the
-// configuration, so only its changes that delete records are checked.
+// configuration, so only its changes that delete records are checked. Without a configuration, nothing is checked.
 func (r *applyRun) checkDeclared() error {
 	d := r.ws.Loaded.Desired
 	if hasConfiguration := len(d.Files) > 0; !hasConfiguration {
@@ -153,8 +152,8 @@ func (r *applyRun) checkDeclared() error {
 	if r.request.PlanFile != "" {
 		subject, p = "The plan ", destructivePart(r.Plan)
 	}
-	if what := planner.Undeclared(d, p); what != "" {
-		return diag.Fail(subject+what+", but the configuration does not",
+	if action := planner.Undeclared(d, p); action != "" { // An example of an action is `deletes topic "a"`.
+		return diag.Fail(subject+action+", but the configuration does not",
 			"Nothing was applied. To make a new plan: %s", r.ws.Suggest("plan"))
 	}
 	return nil
@@ -189,17 +188,17 @@ func (r *applyRun) checkPolicies(snap *state.Snapshot) error {
 // same journal, because runs with different journals do not lock each other out.
 func (r *applyRun) useJournalOfPlan() error {
 	ofPlan := r.Plan.Journal
-	declared := &r.ws.Loaded.Desired.Journal
+	declared := r.ws.Loaded.Desired.Journal
 	differs := declared.Backend != ofPlan.Backend || declared.Topic != ofPlan.Topic
 	hasConfiguration := len(r.ws.Loaded.Desired.Files) > 0
 	if hasConfiguration && differs {
 		return diag.Fail("The journal has moved since the plan was made",
 			"The plan uses %s, the configuration %s. Nothing was applied. Plan again: %s",
-			describeJournal(ofPlan), describeJournal(*declared), r.ws.withFlags(r.planAgain("FILE")))
+			describeJournal(ofPlan), describeJournal(declared), r.ws.withFlags(r.planAgain("FILE")))
 	}
-	// This matters only without a configuration. It makes openJournal open the plan's journal.
-	declared.Backend = ofPlan.Backend
-	declared.Topic = ofPlan.Topic
+	// Make openJournal open the plan's journal, even if there is no configuration.
+	r.ws.Loaded.Desired.Journal.Backend = ofPlan.Backend
+	r.ws.Loaded.Desired.Journal.Topic = ofPlan.Topic
 	return nil
 }
 

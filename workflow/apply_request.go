@@ -19,7 +19,7 @@ type ApplyRequest struct {
 	PlanFile string
 	// Resume continues the unfinished plan in the journal.
 	Resume bool
-	// Changed applies what git shows as changed since the last applied commit.
+	// Changed applies what git shows as changed since the last applied commit. Such a run is called a merge.
 	Changed bool
 	// Since is the commit that Changed compares with. It defaults to the last applied commit.
 	Since string
@@ -47,8 +47,8 @@ type ApplyRequest struct {
 	// rehearsal chooses a bandwidth that does not slow the plan down.
 	Link int64
 
-	// Show gets a new or merged plan before it is checked, with the notes of a merge. An error refuses the
-	// plan. Show can be nil.
+	// Show gets a plan that Apply has made, before the plan is checked. With Changed, it also gets the notes
+	// of the merge. An error refuses the plan. Show can be nil.
 	Show func(Planned, merge.Notes) error
 	// Events receives the progress of the run. It can be nil.
 	Events func(event.Event)
@@ -142,9 +142,10 @@ func (q ApplyRequest) repairFlags(o Options) (flags []string) {
 	if q.MaxDuration > 0 {
 		flags = append(flags, "-max-duration", q.MaxDuration.String())
 	}
-	// Suggest -auto-approve only if this run would also have made the repair without confirmation.
-	appliesAll := q.PlanFile == "" && q.ExpectDigest == "" && len(o.Targets) == 0 && !q.Resume && !q.Changed
-	if appliesAll && q.AutoApprove {
+	// A saved, expected, targeted, resumed or merged plan may not include the repair. So this run's -auto-approve
+	// covers the repair only if the run accepts any new plan for the whole configuration.
+	acceptsAnyPlan := q.PlanFile == "" && q.ExpectDigest == "" && len(o.Targets) == 0 && !q.Resume && !q.Changed
+	if acceptsAnyPlan && q.AutoApprove {
 		flags = append(flags, "-auto-approve")
 	}
 	return flags

@@ -37,32 +37,33 @@ func Check(ctx context.Context, o Options, asked check.Options, wait time.Durati
 	return check.Make(check.Observation{Snapshot: snap, FromFile: true}, asked)
 }
 
-// checkLive checks the live cluster until it passes twice in a row, or until the time to wait is over. One pass is not
-// enough: brokers learn of a change one after another, and the next command could ask a slower broker.
-func (ws *workspace) checkLive(ctx context.Context, o check.Options, wait time.Duration) (*check.Report, error) {
+// checkLive checks the live cluster repeatedly, and returns the last report. It stops in three cases:
+//   - The cluster passes twice in a row. The second pass gives slower brokers time to learn of a change.
+//   - A failure is permanent.
+//   - A full check ends after the time to wait. Then a single pass is enough.
+func (ws *workspace) checkLive(ctx context.Context, asked check.Options, wait time.Duration) (*check.Report, error) {
 	if err := ws.loadForCluster(); err != nil {
 		return nil, err
 	}
-	o.Config = ws.declarations()
+	asked.Config = ws.declarations()
 	traffic, err := ws.trafficMeter(measureOnRequest)
 	if err != nil {
 		return nil, err
 	}
-	c := &liveCheck{ws: ws, traffic: traffic, options: o}
+	c := &liveCheck{ws: ws, traffic: traffic, options: asked}
 	deadline := time.Now().Add(wait)
 	previousPassed := false
 	announcedFailure := ""
 	for {
 		began := time.Now()
-		isLast := !began.Before(deadline)
-		r, err := c.next(ctx, isLast)
+		allowQuick := began.Before(deadline)
+		r, wasFull, err := c.next(ctx, allowQuick)
 		passed := err == nil && r.OK
 		failure, isTemporary := failureOfCheck(r, err)
 		passedTwice := passed && previousPassed
 		failedPermanently := !passed && !isTemporary
-		// A quick check reads too little to decide the result (see liveCheck). So a full check follows it, even after
-		// the deadline.
-		timedOut := !c.wasQuick && time.Until(deadline) <= 0
+		// If the deadline passes during a quick check, the loop runs once more, with a full check.
+		timedOut := wasFull && time.Until(deadline) <= 0
 		if passedTwice || failedPermanently || timedOut {
 			if err == nil {
 				c.prepareRemedies(ctx, r)
@@ -109,11 +110,8 @@ type liveCheck struct {
 	// unhealthy is the snapshot that has failed the last full check. It is nil if that check has passed, or could not
 	// read the cluster.
 	unhealthy *state.Snapshot
-	// fullFailures counts the full checks that have failed in a row. It is reset when a full check passes, or when
-	// a quick check sees the failure.
+	// fullFailures counts the failed full checks in a row, with no quick report between them. It sets the backoff.
 	fullFailures int
-	// wasQuick means that the last report is from a quick check.
-	wasQuick bool
 }
 
 // backoff returns the shortest pause before the next check. If quick checks cannot see the failure, every check is a
@@ -124,7 +122,8 @@ func (c *liveCheck) backoff() time.Duration {
 	return time.Second << doublings
 }
 
-// prepareRemedies reads what Invocation.Complete needs to adapt the remedies of a report, if the report has any.
+// prepareRemedies reads the state of the journal, if the report suggests remedies. A suggested command depends on
+// whether the journal is down, locked or paused (see fitToJournal).
 func (c *liveCheck) prepareRemedies(ctx context.Context, r *check.Report) {
 	if slices.ContainsFunc(r.Reasons, func(f check.Finding) bool { return f.Remedies != nil }) {
 		c.ws.noteJournalHealth(c.unhealthy)
@@ -132,24 +131,24 @@ func (c *liveCheck) prepareRemedies(ctx context.Context, r *check.Report) {
 	}
 }
 
-// next returns the next report. A report that passes, or that is the last one, is always from a full check.
-func (c *liveCheck) next(ctx context.Context, isLast bool) (*check.Report, error) {
+// next returns the next report, and whether it is from a full check. A report that passes is always from a full check.
+func (c *liveCheck) next(ctx context.Context, allowQuick bool) (report *check.Report, wasFull bool, err error) {
 	hasFailedRecently := c.unhealthy != nil && time.Since(c.unhealthy.TakenAt) < fullCheckEvery
-	if hasFailedRecently && !isLast {
+	if hasFailedRecently && allowQuick {
 		if r := c.quickFailure(ctx); r != nil {
-			c.wasQuick, c.fullFailures = true, 0
-			return r, nil
+			c.fullFailures = 0 // Quick checks are cheap, so they need no backoff.
+			return r, false, nil
 		}
 	}
-	c.wasQuick = false
 	r, snap, err := c.full(ctx)
 	if err == nil && r.OK {
-		c.unhealthy, c.fullFailures = nil, 0
-		return r, nil
+		c.unhealthy = nil
+		c.fullFailures = 0
+		return r, true, nil
 	}
 	c.unhealthy = snap
 	c.fullFailures++
-	return r, err
+	return r, true, err
 }
 
 // quickFailure returns a failed report if a quick check finds a reason to keep waiting, and otherwise nil.
@@ -174,8 +173,10 @@ func (c *liveCheck) quickFailure(ctx context.Context) *check.Report {
 	return r
 }
 
-// full reads the whole cluster and checks it. If the read fails, it returns no snapshot. It then also closes the
-// connections, so that the next check can try another bootstrap address.
+// full reads the whole cluster and checks it. If the read fails, it closes the connections, so that the next check
+// can try another bootstrap address. It then returns no snapshot, and:
+//   - an error, if ctx has ended or the connection has failed.
+//   - a failed report otherwise.
 func (c *liveCheck) full(ctx context.Context) (*check.Report, *state.Snapshot, error) {
 	if c.ws.Client == nil {
 		if err := c.ws.dial(ctx); err != nil {

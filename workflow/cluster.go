@@ -48,7 +48,8 @@ func (c *Cluster) Close() { c.ws.close() }
 // String names the cluster for a confirmation prompt: `cluster "prod" (id "4L6g")`.
 func (c *Cluster) String() string { return c.ws.describeCluster() }
 
-// StatusSource returns what status.Read needs to report on the cluster.
+// StatusSource returns what status.Read needs to report on the cluster. It also changes c.Client: all later reads wait
+// at most urgentControllerTimeout for the controller.
 func (c *Cluster) StatusSource() status.Source {
 	c.Client.LimitWaitForController(urgentControllerTimeout)
 	return status.Source{
@@ -58,9 +59,9 @@ func (c *Cluster) StatusSource() status.Source {
 	}
 }
 
-// MarkCancelledChanges marks the pending changes whose copies `ballast cancel` has stopped, and returns
-// them. No later merge starts them again. The caller must hold the journal's lock. It fails if the journal
-// cannot be read or written.
+// MarkCancelledChanges keeps later merges from restarting the copies that `ballast cancel` has stopped. The journal's
+// cursors list the merged changes that are still open. The method marks the stopped changes in these cursors, and
+// returns their keys. The caller must hold the journal's lock. It fails if the journal cannot be read or written.
 func (c *Cluster) MarkCancelledChanges(ctx context.Context) (cancelled []plans.Key, err error) {
 	recorded, err := c.Journal.Read(ctx)
 	if err != nil {

@@ -1,7 +1,6 @@
 package workflow
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -21,8 +20,8 @@ import (
 
 // This file chooses the two commits that a review or a merge compares: the head, which is checked out, and
 // the last applied commit. The journal records the last applied commit and the open changes in a
-// journal.Cursor. There is one cursor for each cluster block, under its label. If the block is renamed,
-// ballast finds its cursor through the cluster_id.
+// journal.Cursor. Each cluster block has one cursor, which records the block's label. The journal stores the
+// cursor under a name that stays the same if the block gets another label.
 
 // loadHead loads the configuration from the checked-out commit instead of the working tree, and returns the
 // planner's options. The options leave out the errors that affect only one team, topic or principal, because
@@ -101,11 +100,12 @@ func (ws *workspace) cursorIn(ctx context.Context, recorded *journal.State) jour
 	if name != "" || len(cursors) == 0 {
 		return c
 	}
-	// No cursor has this label, but the cluster block may have been renamed. A directory has only one block per Kafka
-	// cluster. So a cursor of the same directory and repository belongs to this block, whatever its label.
+	// No cursor has this label, but the cluster block may have been renamed. All cursors in the journal are for one
+	// Kafka cluster, and a directory has only one block for that cluster. So look for the cursor that has the same
+	// directory and repository.
 	checkout, openErr := git.Open(ctx, ws.Options.Dir)
 	if errors.Is(openErr, git.ErrNoRepository) {
-		return c
+		return journal.Cursor{}
 	}
 	// After any other error, git.Open still returns a checkout with a valid Dir.
 	defer checkout.Close()
@@ -151,11 +151,12 @@ func (m *mergeRun) chooseCursor(
 	h, label := m.history, m.ws.Loaded.Desired.Cluster.Name
 	name, c = cursorOf(cursors, label)
 	if name == "" {
-		// No cursor has this label. A renamed cluster block keeps its cursor and that cursor's name. A new block gets
-		// an empty cursor with a new name.
-		nameIfNew := fmt.Sprintf("%s@%.12s", label, h.Head)
+		// No cursor has this label. A renamed cluster block keeps its cursor and that cursor's name.
 		name, c, err = renamedCursor(ctx, h, cursors)
-		return cmp.Or(name, nameIfNew), c, err
+		if name == "" { // A new block gets an empty cursor with a new name.
+			name = fmt.Sprintf("%s@%.12s", label, h.Head)
+		}
+		return name, c, err
 	}
 	err = h.CheckAncestor(ctx, c.Commit)
 	switch {
@@ -254,15 +255,16 @@ func commitBeforeCluster(ctx context.Context, h *git.History) (parent string, ad
 	if len(merge.SharedErrors(before.Loaded)) > 0 {
 		return "", false, nil // The errors could hide a cluster block of the parent.
 	}
-	label := h.Latest.Desired.Cluster.Name
-	isNewLabel := label != "" && !slices.Contains(before.Clusters, label)
-	// Read loads only the head's cluster, even under an older label. If the parent lacks that cluster, before is empty.
-	parentDeclaresCluster := !before.IsEmpty() && len(before.Clusters) > 0
+	label, parentLabels := h.Latest.Desired.Cluster.Name, before.Clusters
+	isNewLabel := label != "" && !slices.Contains(parentLabels, label)
+	// A new label is not enough: the parent may have a block for the same cluster under another label.
+	parentConfiguresCluster := !before.IsEmpty() // This can also be true for a parent without any cluster block.
+	parentHasClusterBlock := parentConfiguresCluster && len(parentLabels) > 0
 	// A block that has disappeared may be this one under its old label.
-	removesBlock := slices.ContainsFunc(before.Clusters, func(earlier string) bool {
+	removesBlock := slices.ContainsFunc(parentLabels, func(earlier string) bool {
 		return !slices.Contains(h.Latest.Clusters, earlier)
 	})
-	return parent, isNewLabel && !parentDeclaresCluster && !removesBlock, nil
+	return parent, isNewLabel && !parentHasClusterBlock && !removesBlock, nil
 }
 
 // readBase returns the configurations that a merge compares the head with. The first is that of the commit
@@ -313,10 +315,10 @@ func (m *mergeRun) readStart(ctx context.Context) (v *merge.Version, err error) 
 		return nil, merge.Unusable("the configuration of commit %.12s has errors: %s (%s)",
 			commit, first.Summary, place)
 	}
-	// Compared with a commit that lacks this cluster, every declaration is a change, so the job would apply the whole
-	// configuration. That is meant for a new or rebuilt cluster, and is allowed in only two cases:
+	// If the commit lacks this cluster, the job applies the whole configuration. That is meant for a new or rebuilt
+	// cluster, and is allowed in only two cases:
 	//   - This is the first job for the cluster block.
-	//   - The commit comes from -since, and declares other clusters.
+	//   - The commit comes from -since, and declares other clusters. That shows that dir already had a configuration.
 	isFirstJob := m.cursor.Commit == ""
 	declaresAnyCluster := len(v.Clusters) > 0
 	mayLackCluster := isFirstJob || (m.options.Since != "" && declaresAnyCluster)

@@ -50,7 +50,7 @@ func checkIdentity(f ConnectFlags, d *config.Desired, bootstrap []string, found 
 	if !writesToRealCluster {
 		return nil
 	}
-	// The block must lack a cluster_id: a matching one has returned above, and kafka.Dial has refused a wrong one.
+	// At this point the block has no cluster_id. A matching id returns above, and kafka.Dial refuses a wrong id.
 	err := diag.FailAt(d.Cluster.Source, "missing_attribute", fmt.Sprintf("Cluster %q needs its cluster_id", own.Label),
 		"With several clusters, a wrong address could make ballast change the wrong cluster. Nothing was written.\n"+
 			"Check that the brokers at %s are part of cluster %q.", brokers, own.Label)

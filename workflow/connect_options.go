@@ -27,7 +27,8 @@ type ConnectFlags struct {
 	// Embedded is true if the cluster is a sandbox that runs in this process.
 	Embedded bool
 	// Writes is true if the command can change the cluster or its journal. Such a command needs a cluster_id if
-	// there are several cluster blocks. Apply sets Writes itself. A caller of Open must set Writes before writing.
+	// there are several cluster blocks. The function Apply sets this field. A caller of Open must set it before
+	// writing.
 	Writes bool
 
 	// Dial replaces the network and the proxy in tests. Otherwise it is nil.
@@ -96,7 +97,8 @@ func connectionOptions(f ConnectFlags, block config.Cluster) (o kafka.Options, e
 		return o, diag.Fail("No cluster is configured",
 			"Add a block `cluster \"NAME\" { bootstrap = [\"HOST:PORT\"] }`, or use -bootstrap HOST:PORT.")
 	}
-	return o, fillInRegion(&o, block)
+	err = fillInRegion(&o, block)
+	return o, err
 }
 
 // fillInRegion fills in the region that AWS_MSK_IAM needs.
@@ -129,22 +131,28 @@ func securityOptions(f ConnectFlags, block config.Cluster) (o kafka.Options, err
 		at = block.Source
 		o, err = credentials.ReadProperties("properties_file", block.PropertiesFile)
 	default:
-		o.SASL, err = saslOf(block.SASL)
-		if invalid, ok := errors.AsType[*credentials.SettingError](err); ok {
-			at = block.SASL.At(invalid.Setting)
-		}
-		if err != nil {
-			break
-		}
-		o.TLS, err = tlsOf(block.TLS)
-		if invalid, ok := errors.AsType[*credentials.SettingError](err); ok {
-			at = block.TLS.At(invalid.Setting)
-		}
+		o, at, err = securityOfBlock(block)
 	}
 	if err != nil {
 		return o, diag.FailAt(at, "connection_file", "Invalid connection settings", "%s.", phrase.Safe(err.Error()))
 	}
 	return o, nil
+}
+
+// securityOfBlock returns the options from the sasl and tls blocks of a cluster block. If a setting is invalid, at is
+// the line of that setting.
+func securityOfBlock(block config.Cluster) (o kafka.Options, at diag.Source, err error) {
+	if o.SASL, err = saslOf(block.SASL); err != nil {
+		if invalid, ok := errors.AsType[*credentials.SettingError](err); ok {
+			at = block.SASL.At(invalid.Setting)
+		}
+		return o, at, err
+	}
+	o.TLS, err = tlsOf(block.TLS)
+	if invalid, ok := errors.AsType[*credentials.SettingError](err); ok {
+		at = block.TLS.At(invalid.Setting)
+	}
+	return o, at, err
 }
 
 func tlsOf(t *config.TLS) (*tls.Config, error) {

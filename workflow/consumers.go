@@ -12,8 +12,8 @@ import (
 
 // Consumers reads the groups that match the globs, or all groups. The result also has the cluster as it is now, and as
 // it would be after a plan. The plan comes from the given file, or from the configuration if file is "".
-// isComplete is false if the plan has errors, or if a group was missed. Consumers fails if the plan or the cluster
-// cannot be read.
+// isComplete is false if the plan has errors, or if a group that globs names exactly could not be read. Consumers
+// fails if the plan or the cluster cannot be read.
 func Consumers(
 	ctx context.Context, o Options, file string, globs []string,
 ) (r *consumers.Reading, isComplete bool, err error) {
@@ -44,7 +44,8 @@ func planForConsumers(
 	ctx context.Context, ws *workspace, file string,
 ) (p *plans.Plan, snap *state.Snapshot, err error) {
 	onlyCluster := ws.Options.Connect.SpecifiesCluster() && !files.HasConfiguration(ws.Options.Dir)
-	if file == "" && !onlyCluster {
+	makesNewPlan := file == "" && !onlyCluster
+	if makesNewPlan {
 		planned, seen := planTargets(ctx, ws, extraReads{hidesFindings: true})
 		p = planned.Plan
 		if p.Errored {
@@ -55,7 +56,8 @@ func planForConsumers(
 		}
 		return p, seen.snapshot, nil
 	}
-	if file != "" {
+	hasSavedPlan := file != ""
+	if hasSavedPlan {
 		if p, err = files.ReadPlan(file); err != nil {
 			return nil, nil, err
 		}
@@ -63,12 +65,12 @@ func planForConsumers(
 	if err := ws.connect(ctx); err != nil {
 		return nil, nil, err
 	}
-	if p != nil && p.Cluster.ID != ws.Client.ClusterID() {
+	if hasSavedPlan && p.Cluster.ID != ws.Client.ClusterID() {
 		return nil, nil, diag.Fail("The plan is for another cluster",
 			"It is for cluster %q, but the brokers belong to cluster %q. Check -config and -bootstrap.",
 			p.Cluster.ID, ws.Client.ClusterID())
 	}
-	if p != nil && p.Errored {
+	if hasSavedPlan && p.Errored {
 		ws.Options.Reporter.Notice("Warning: the plan has errors, so the prediction can be incomplete.")
 	}
 	if snap, err = ws.Client.Metadata(ctx, nil); err != nil {

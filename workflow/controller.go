@@ -20,8 +20,10 @@ const (
 	urgentControllerTimeout = 15 * time.Second
 )
 
-// RequireController returns an error if no controller answers within 25 seconds, or if ctx ends. It returns nil if the
+// RequireController returns an error if no controller answers in time, or if ctx ends. It returns nil if the
 // cluster denies or does not support the request that checks the controller.
+//
+// The time limit is that of c.Client. The workspace sets it to controllerTimeout when it connects to a real cluster.
 func (c *Cluster) RequireController(ctx context.Context) error { return c.ws.requireController(ctx) }
 
 func (ws *workspace) requireController(ctx context.Context) error {
@@ -31,8 +33,10 @@ func (ws *workspace) requireController(ctx context.Context) error {
 	return nil
 }
 
-// CheckController shows an error and returns false if no controller answers within 15 seconds. It returns true if
-// ctx ends first, because an interruption says nothing about the controller.
+// CheckController shows an error and returns false if no controller answers within urgentControllerTimeout. It returns
+// true if ctx ends first, because an interruption says nothing about the controller.
+//
+// It also changes c.Client: all later reads wait at most urgentControllerTimeout for the controller.
 func (c *Cluster) CheckController(ctx context.Context) bool {
 	c.Client.LimitWaitForController(urgentControllerTimeout)
 	err := c.Client.CheckController(ctx)

@@ -11,12 +11,12 @@
 // Plan returns no error: check planned.Plan.Errored. To use an embedded cluster, start one with
 // [ballast/state/sandbox.Start], and put its addresses into Options.Connect.Bootstrap.
 //
-// Read apply.go first. The stages follow each other:
+// Read apply.go first. These are the main stages:
 //
 //	load.go     reads the configuration
 //	observe.go  reads the cluster, or a snapshot file
-//	plan.go     makes a plan; review.go and merge.go do that for a pull request and its merge
 //	commits.go  chooses the commits that a review and a merge compare
+//	plan.go     makes a plan; review.go and merge.go do that for a pull request and its merge
 //	apply.go    checks a plan and carries it out
 //
 // import.go writes a cluster into the configuration. check.go, drift.go and read.go read the inputs of the

@@ -24,9 +24,9 @@ func Drift(ctx context.Context, o Options) (r *drift.Report, compared bool) {
 	declared := ws.Loaded.Desired
 	if seen.snapshot != nil {
 		// Declaring 6 partitions for a topic that has 12 is an error, which would hide the topic's other differences.
-		// So plan again without such declarations. If there are none, Comparable returns the same pointer.
+		// So drop such declarations, and plan again.
 		relaxed := drift.Comparable(declared, seen.snapshot)
-		if relaxed != declared {
+		if relaxed != declared { // Comparable returns the same pointer if it has nothing to relax.
 			p = seen.plan(ctx, relaxed, plans.Scope{}).Plan
 		}
 		attributeErrors(ctx, seen, relaxed, p)
@@ -53,6 +53,7 @@ func Drift(ctx context.Context, o Options) (r *drift.Report, compared bool) {
 	} else if unfinished != nil && canResume(declared, unfinished, seen.snapshot) {
 		r.SuggestResume(unfinished)
 	}
+	// If ws.Journal is nil, unfinished is nil too.
 	hasLeftTemporarySettings := unfinished != nil && len(ws.Journal.LastRead().Settings) > 0 // Such as throttles.
 	if hasLeftTemporarySettings {
 		r.FinishApply = ws.Journal.LastRead().NextCommand(seen.snapshot)
@@ -78,8 +79,8 @@ func openChanges(ctx context.Context, ws *workspace, seen observation, scope pla
 	return slices.DeleteFunc(open, isOutOfScope), gitErr
 }
 
-// hasInAnyTeam is like scope.Has, but ignores the team in the address of a principal. An open change names only the
-// principal, while a scope can name that principal's block in one team's folder.
+// hasInAnyTeam is like scope.Has, but ignores the team in the address of a principal. For example, a scope with
+// team.payments.principal.User:app has the address principal.User:app. The address of an open change has no team.
 func hasInAnyTeam(scope plans.Scope, address plans.Address) bool {
 	isSamePrincipal := func(scoped plans.Address) bool {
 		g, isGrantee := scoped.Grantee()

@@ -32,8 +32,8 @@ func ChooseTopics(snap *state.Snapshot, globs []string) (map[string]bool, error)
 			}
 		}
 		if !found {
-			return nil, diag.Fail("No topic matches "+strconv.Quote(glob),
-				"%sCheck the name, or leave out -topic for all topics.", phrase.DidYouMeanAs("%q", glob, names))
+			advice := phrase.DidYouMeanAs("%q", glob, names) + "Check the name, or leave out -topic for all topics."
+			return nil, diag.Fail("No topic matches "+strconv.Quote(glob), "%s", advice)
 		}
 	}
 	return chosen, nil
@@ -49,8 +49,8 @@ func (c *Cluster) Demoted() (ids []state.BrokerID) {
 	return ids
 }
 
-// WarnOfReturningLeaders warns if a cancel has made a demoted broker the preferred leader of one of the partitions.
-// It does nothing if the metadata cannot be read.
+// WarnOfReturningLeaders warns if cancelling the reassignments of partitions has made a demoted broker a preferred
+// leader. It does nothing if the metadata cannot be read.
 func (c *Cluster) WarnOfReturningLeaders(ctx context.Context, cancelled []state.TopicPartition) {
 	if len(cancelled) == 0 {
 		return

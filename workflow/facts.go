@@ -34,13 +34,13 @@ func (ws *workspace) newFactReader(t *trafficMeter, snap *state.Snapshot) *factR
 	r.hasOffsets = isMeasured // Measuring the traffic reads the offsets, too.
 	userChoseTraffic := ws.Options.Traffic != ""
 	if !isMeasured && !userChoseTraffic {
-		r.traffic = t
+		r.traffic = t // By default, the rates are measured on demand.
 	}
 	return r
 }
 
 // add reads the needed facts that were not asked for yet, and reports whether there were any. Failed reads go into
-// snap.Unread. The reads return an error only if ctx has ended. add ignores that error, so the caller must check ctx.
+// snap.Unread. The only other error is the end of ctx, which the caller must check.
 func (r *factReader) add(ctx context.Context, snap *state.Snapshot, needs findings.Needs) (hasRead bool) {
 	if includes(needs.All(), diag.ACLs) && snap.Access == nil {
 		_ = r.client.AddAccess(ctx, snap)
@@ -82,7 +82,10 @@ func (r *factReader) lacks(topic string, needed diag.Facts) bool {
 // includes reports whether a set of facts has the given one.
 func includes(set, fact diag.Facts) bool { return set&fact != 0 }
 
-// read adds the offsets and rates of all topics to a snapshot, and optionally their groups.
+// read adds facts about all topics of a snapshot:
+//   - the rates and offsets, if the reader may measure traffic
+//   - otherwise the offsets, unless the snapshot came with them
+//   - the members of the consumer groups, if withGroups is set
 func (r *factReader) read(ctx context.Context, snap *state.Snapshot, withGroups bool) {
 	switch {
 	case r.traffic != nil:

@@ -16,16 +16,17 @@ import (
 const offsetsTopic = "__consumer_offsets"
 
 // includeOffsetsTopic makes a drain cover offsetsTopic, if taking the lock may create that topic. It takes the lock
-// early, and plans again if a draining broker has then got replicas of the topic. The new plan is shown, checked and
+// early, and plans again if a draining broker has received replicas of the topic. The new plan is shown, checked and
 // confirmed like the first one. With -expect-digest, the plan is never replaced.
 // The argument before is the snapshot that the first plan was made from.
 func (r *applyRun) includeOffsetsTopic(ctx context.Context, before *state.Snapshot) error {
 	drains := slices.ContainsFunc(r.Plan.Brokers, func(b plans.Broker) bool { return b.Drains })
-	isJournalInKafka := r.ws.topicLog != nil
-	locksWithGroup := isJournalInKafka && r.rehearsal == nil
+	// Planning has opened the journal, so topicLog is set if the journal is in Kafka. A rehearsal uses a local journal.
+	locksWithGroup := r.ws.topicLog != nil && r.rehearsal == nil
 	lockMayCreateTopic := locksWithGroup && before.Topic(offsetsTopic) == nil
-	mayReplacePlan := r.request.ExpectDigest == ""
-	if !drains || !lockMayCreateTopic || !mayReplacePlan {
+	mayNeedNewPlan := drains && lockMayCreateTopic
+	mustKeepPlan := r.request.ExpectDigest != ""
+	if mustKeepPlan || !mayNeedNewPlan {
 		return nil
 	}
 	if err := r.openJournal(ctx); err != nil {
@@ -34,16 +35,16 @@ func (r *applyRun) includeOffsetsTopic(ctx context.Context, before *state.Snapsh
 	if _, err := r.lock(ctx, r.commit(ctx)); err != nil {
 		return err
 	}
-	now, err := r.ws.Client.Metadata(ctx, []string{offsetsTopic})
+	afterLock, err := r.ws.Client.Metadata(ctx, []string{offsetsTopic})
 	if err != nil {
 		return ReadError(ctx, err)
 	}
-	created := now.Topic(offsetsTopic)
+	created := afterLock.Topic(offsetsTopic)
 	if created == nil {
 		return nil
 	}
-	hasGotReplicas := func(b plans.Broker) bool { return b.Drains && created.HasReplicasOn(b.ID) }
-	if !slices.ContainsFunc(r.Plan.Brokers, hasGotReplicas) {
+	hasReplicasToDrain := func(b plans.Broker) bool { return b.Drains && created.HasReplicasOn(b.ID) }
+	if !slices.ContainsFunc(r.Plan.Brokers, hasReplicasToDrain) {
 		return nil
 	}
 	r.ws.Options.Reporter.Notice(fmt.Sprintf("Kafka has created topic %q for the journal's lock.", offsetsTopic))

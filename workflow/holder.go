@@ -45,7 +45,7 @@ func (ws *workspace) commit(ctx context.Context) string {
 }
 
 // gitCommit returns the commit that is checked out in dir, or "". It appends "-dirty" if dir has uncommitted
-// changes.
+// changes, or if git cannot list them.
 func gitCommit(ctx context.Context, dir string) string {
 	ctx, cancel := context.WithTimeout(ctx, 30*time.Second)
 	defer cancel()

@@ -61,7 +61,7 @@ func Import(ctx context.Context, from Options, o importer.Options, written func(
 		}
 		isHosted := whyHosted != ""
 		o.NewCluster = ws.newClusterBlock(snap.ClusterID, isHosted)
-		o.LocalJournal = !ws.canKeepJournal(ctx, o.NewCluster)
+		o.LocalJournal = !ws.checkGroupSupport(ctx, o.NewCluster)
 		configOptions.Cluster = o.NewCluster.Name
 	} else if !o.Update {
 		o.ClusterID = snap.ClusterID // The importer adds it to the existing cluster block, if that has no id.
@@ -177,28 +177,42 @@ func (ws *workspace) loadForImport(update bool) (isNew bool, err error) {
 	case len(labels) > 0 && !flagsGiveSource:
 		return false, diag.Fail("Unknown cluster "+strconv.Quote(label), "%sTo add this cluster, pass its address: %s",
 			phrase.DidYouMeanAs("%q", label, labels), ws.Suggest("import", "-bootstrap", "HOST:PORT"))
-	case len(labels) == 0 && hasFiles: // The files have no cluster block.
-		if err := ws.loadValidWithoutLabel(); err != nil {
+	}
+
+	// The cluster has no block yet.
+	if hasFiles && len(labels) == 0 {
+		describesCluster, err := ws.loadWithoutClusterBlock()
+		if err != nil {
 			return false, err
-		}
-		describesCluster := declaresSomething(ws.Loaded.Desired)
-		if describesCluster && label != "" {
-			// The label could mean the cluster that the files describe, or a new one.
-			return false, diag.Fail("The configuration does not say which cluster it is for",
-				"No file was changed. Add a block for the cluster that the files describe, and import again: "+
-					`cluster "NAME" { … }`)
 		}
 		if describesCluster || !flagsGiveSource {
 			return false, nil // The import extends the files, and adds no cluster block.
 		}
 	}
-	if label == "" && ws.Options.Snapshot != "" {
-		// A snapshot has no addresses to write into a cluster block.
+	// A new block needs a label or the addresses of a live cluster. A snapshot has no addresses to write.
+	needsBlock := label != "" || ws.Options.Snapshot == ""
+	if !needsBlock {
 		return false, nil
 	}
-	ws.setLoaded(config.Empty())
+	ws.setLoaded(config.Empty()) // Discard what loadWithoutClusterBlock may have loaded.
 	ws.Loaded.Desired.Cluster.Name, ws.Loaded.Desired.Clusters = label, labels
 	return true, nil
+}
+
+// loadWithoutClusterBlock loads files that have no cluster block. It reports whether they describe a particular
+// cluster anyway, for example by declaring topics.
+func (ws *workspace) loadWithoutClusterBlock() (describesCluster bool, err error) {
+	if err := ws.loadValidWithoutLabel(); err != nil {
+		return false, err
+	}
+	describesCluster = declaresSomething(ws.Loaded.Desired)
+	if describesCluster && ws.Options.Config.Cluster != "" {
+		// The label from -cluster could mean the cluster that the files describe, or a new one.
+		return false, diag.Fail("The configuration does not say which cluster it is for",
+			"No file was changed. Add a block for the cluster that the files describe, and import again: "+
+				`cluster "NAME" { … }`)
+	}
+	return describesCluster, nil
 }
 
 // loadValidWithoutLabel is loadValid for files without a cluster block. It ignores the label from -cluster: no block
@@ -260,7 +274,7 @@ func (ws *workspace) readLiveForImport(ctx context.Context, isNew bool) (*state.
 	if err := ws.openJournal(ctx, nil); err != nil {
 		return nil, err
 	}
-	recorded, err := ws.Journal.ReadAsOf(ctx, began)
+	recorded, err := ws.Journal.ReadAsOf(ctx, began) // With an error, recorded is empty, but not nil.
 	if err != nil {
 		ws.Options.Reporter.Notice("Warning: cannot read the journal: " + phrase.Safe(err.Error()) +
 			"\nIf an apply is running, check min_insync_replicas in the result.")
@@ -346,8 +360,8 @@ func (ws *workspace) checkUnreadForImport(ctx context.Context, snap *state.Snaps
 	unread := snap.UnexpectedUnread()
 	missing := lists.Filter(unread, func(u state.Unread) bool {
 		isImported := slices.Contains(importedParts, u.What) || u.What.ValueKind() != nil
-		hasOtherCauseThanRights := u.Cause != "" && !u.Cause.IsDenial()
-		return isImported && hasOtherCauseThanRights
+		mayBeDenial := u.Cause.IsDenial() || u.Cause == "" // An empty cause is unknown.
+		return isImported && !mayBeDenial
 	})
 	if len(missing) > 0 {
 		first := findings.Unread(missing)[0]
@@ -370,9 +384,11 @@ func (ws *workspace) noVisibleTopicError(ctx context.Context) error {
 	}
 	advice := "Kafka hides the topics on which it lacks Describe. " +
 		"Nothing was written. To import all, grant it these rights:"
-	for _, on := range []string{state.Wildcard, ""} { // All topics, and the cluster.
+	onAllTopics, onCluster := state.Right{Topic: state.Wildcard}, state.Right{}
+	for _, right := range []state.Right{onAllTopics, onCluster} {
 		for _, operation := range []state.Operation{state.OpDescribe, state.OpDescribeConfigs} {
-			advice += "\n  " + state.Right{Operation: operation, Topic: on}.GrantCommand(principal)
+			right.Operation = operation
+			advice += "\n  " + right.GrantCommand(principal)
 		}
 	}
 	return diag.Fail("ballast's principal cannot see any topic", "%s", advice)
@@ -398,9 +414,11 @@ func (ws *workspace) checkImportedID(snap *state.Snapshot) error {
 // checkImportResult returns an error if an import has nothing to write, or if the new files would have
 // errors.
 func (ws *workspace) checkImportResult(r importer.Result, snap *state.Snapshot, o importer.Options) error {
-	isEmpty := r.Topics+r.Principals == 0 && len(snap.Topics) == 0
+	clusterHasNoTopics := len(snap.Topics) == 0
+	addsClusterBlock := o.NewCluster != nil
+	isEmpty := clusterHasNoTopics && r.Topics+r.Principals == 0
 	// For an empty cluster, `ballast init` is the better start, unless -cluster asks for a block with that label.
-	prefersInit := isEmpty && o.NewCluster != nil && ws.Options.Config.Cluster == ""
+	prefersInit := isEmpty && addsClusterBlock && ws.Options.Config.Cluster == ""
 	isWorthWriting := len(r.Files) > 0 && !prefersInit
 	switch {
 	case diag.HasErrors(r.Diagnostics):
@@ -409,9 +427,9 @@ func (ws *workspace) checkImportResult(r importer.Result, snap *state.Snapshot, 
 			"No file was changed. Edit the blocks by hand, or select other topics with -topic.", first.Summary, first.Detail)
 	case o.Update || isWorthWriting:
 		return nil
-	case len(snap.Topics) == 0 && o.NewCluster != nil:
+	case clusterHasNoTopics && addsClusterBlock:
 		return diag.Fail("The cluster has no topics yet", "To start a configuration for it, run: %s", ws.Suggest("init"))
-	case len(snap.Topics) == 0:
+	case clusterHasNoTopics:
 		return diag.Fail("The cluster has no topics yet",
 			"To create some, declare them and run `%s`. `ballast help topic` shows how.", ws.Suggest("apply"))
 	}

@@ -30,7 +30,8 @@ func Init(ctx context.Context, o Options) (Initialized, error) {
 	defer ws.close()
 	ws.setLoaded(config.Empty())
 	result := Initialized{File: filepath.Join(o.Dir, "cluster.hcl")}
-	block, live := &config.Cluster{Name: o.Config.Cluster}, &state.Snapshot{}
+	block := &config.Cluster{Name: o.Config.Cluster}
+	live := &state.Snapshot{}
 	if o.Connect.SpecifiesCluster() {
 		var err error
 		if block, live, err = ws.readForInit(ctx); err != nil {
@@ -39,24 +40,25 @@ func Init(ctx context.Context, o Options) (Initialized, error) {
 	}
 	isUserTopic := func(t state.Topic) bool { return !t.Internal && t.Name != config.DefaultJournalTopic }
 	result.Topics = len(lists.Filter(live.Topics, isUserTopic))
-	text := config.Starter(*block, len(live.Brokers), ws.canKeepJournal(ctx, block))
+	canKeepJournal := ws.checkGroupSupport(ctx, block)
+	text := config.Starter(*block, len(live.Brokers), canKeepJournal)
 	if err := checkStarterFits(o.Dir, text); err != nil {
 		return result, err
 	}
 	return result, files.Create(result.File, text)
 }
 
-// canKeepJournal reports whether a new cluster supports consumer groups, which the journal's lock needs. It
+// checkGroupSupport reports whether the cluster supports consumer groups, which the journal's lock needs. It
 // returns true if that is unknown. If it returns false, it shows the reason.
-func (ws *workspace) canKeepJournal(ctx context.Context, block *config.Cluster) bool {
+func (ws *workspace) checkGroupSupport(ctx context.Context, block *config.Cluster) bool {
 	if ws.Client == nil || block.Hosted {
 		return true
 	}
-	whyNot := ws.Client.WhyNoGroups(ctx)
-	if whyNot != "" {
-		ws.Options.Reporter.Notice(whyNot + " Until then, only a local journal works on this cluster.")
+	problemAndFix := ws.Client.WhyNoGroups(ctx)
+	if problemAndFix != "" {
+		ws.Options.Reporter.Notice(problemAndFix + " Until then, only a local journal works on this cluster.")
 	}
-	return whyNot == ""
+	return problemAndFix == ""
 }
 
 // readForInit returns the cluster's block and its state.
@@ -72,9 +74,12 @@ func (ws *workspace) readForInit(ctx context.Context) (*config.Cluster, *state.S
 		return nil, nil, ReadError(ctx, err)
 	}
 	whyHosted, err := ws.whyHosted(ctx, live)
+	if err != nil {
+		return nil, nil, err
+	}
 	ws.warnOfHosted(whyHosted)
 	isHosted := whyHosted != ""
-	return ws.newClusterBlock(live.ClusterID, isHosted), live, err
+	return ws.newClusterBlock(live.ClusterID, isHosted), live, nil
 }
 
 // checkStarterFits refuses a first file that would repeat the blocks of other files in the directory.

@@ -35,10 +35,17 @@ func (ws *workspace) openJournal(ctx context.Context, p *plans.Plan) error {
 		}
 		ws.Journal.KnowsOwnMoves = declared.Backend != config.KafkaJournal
 		return nil
-	case declared.Backend != config.KafkaJournal:
+	case declared.Backend == config.KafkaJournal:
+		return ws.openTopicJournal(ctx, p)
+	default:
 		// CI jobs keep the journal outside of the checkout, so that a pull request cannot supply a forged one.
 		return ws.openLocalJournal(cmp.Or(os.Getenv("BALLAST_JOURNAL_DIR"), ws.Options.Dir))
 	}
+}
+
+// openTopicJournal opens the journal in the declared topic. p is the plan to apply, or nil.
+func (ws *workspace) openTopicJournal(ctx context.Context, p *plans.Plan) error {
+	declared := ws.Loaded.Desired.Journal
 	// An open log is reused, so that the topic is not read from its start again.
 	if ws.topicLog == nil {
 		log, err := ws.Client.OpenLog(ctx, kafka.LogOptions{
@@ -93,6 +100,7 @@ func (ws *workspace) setJournal(log journal.Log) {
 func (ws *workspace) declaredMinISR(topic string) (override *string, isDeclared bool) {
 	d := ws.Loaded.Desired
 	t := d.Topic(topic)
+	// t is also nil if the topic's block has errors. Mentions is true for such a topic.
 	if t == nil && !d.Mentions(topic) {
 		t, _ = d.UndeclaredRules(topic) // A defaults block can set the min ISR of an undeclared topic.
 	}
@@ -195,8 +203,8 @@ func (ws *workspace) adviseOnJournal(ctx context.Context, err error) error {
 }
 
 // downJournalBrokers returns the brokers that are down, and have a replica of the journal or of __consumer_offsets.
-// The lock is a consumer group, so it needs __consumer_offsets. The list is empty if the cluster does not answer at
-// once. isLost means that all replicas of the journal are down.
+// The lock is a consumer group, so it needs __consumer_offsets. The list is empty if the cluster does not answer
+// within 3 seconds. isLost means that all replicas of the journal are down.
 func (ws *workspace) downJournalBrokers(ctx context.Context) (down []state.BrokerID, isLost bool) {
 	ctx, cancel := context.WithTimeout(ctx, 3*time.Second)
 	defer cancel()

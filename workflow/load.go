@@ -22,15 +22,17 @@ import (
 
 // load reads the configuration into ws.Loaded. It does not show the diagnostics.
 func (ws *workspace) load() {
-	o := ws.Options.Config
-	isPartial := o.Blocks != nil // See needOnly.
+	needed := ws.Options.Config
+	if needed.Blocks == nil { // All blocks are needed. See needOnly.
+		ws.setLoaded(loadDir(ws.Options.Dir, needed))
+		return
+	}
 	// Warnings about the cluster depend on broker and ignore_warning blocks, so try to load those as well. If
 	// that gives errors, load again without them.
-	if isPartial {
-		o.Blocks = append([]string{"broker", "ignore_warning"}, o.Blocks...)
-	}
-	ws.setLoaded(loadDir(ws.Options.Dir, o))
-	if isPartial && diag.HasErrors(ws.Loaded.Diagnostics) {
+	extended := needed
+	extended.Blocks = append([]string{"broker", "ignore_warning"}, needed.Blocks...)
+	ws.setLoaded(loadDir(ws.Options.Dir, extended))
+	if diag.HasErrors(ws.Loaded.Diagnostics) {
 		ws.setLoaded(loadDir(ws.Options.Dir, ws.Options.Config))
 	}
 }
@@ -53,6 +55,9 @@ func (ws *workspace) needOnly(kinds ...string) {
 	ws.Options.Config.Blocks = append([]string{"cluster", "journal"}, kinds...)
 }
 
+// needOnlyClusterAndJournal limits loading to the cluster and journal blocks.
+func (ws *workspace) needOnlyClusterAndJournal() { ws.needOnly() }
+
 // declarations returns the whole configuration if it can be evaluated, and otherwise the blocks that are already
 // loaded. It reports no errors. A command that has called needOnly uses the result to diagnose the cluster.
 func (ws *workspace) declarations() *config.Desired {
@@ -60,7 +65,7 @@ func (ws *workspace) declarations() *config.Desired {
 	if isPartial && ws.declared == nil {
 		whole := ws.Options.Config
 		whole.Blocks = nil
-		ws.declared = loadDir(ws.Options.Dir, whole).Desired
+		ws.declared = loadDir(ws.Options.Dir, whole).Desired // It is nil if the files cannot be evaluated.
 	}
 	return cmp.Or(ws.declared, ws.Loaded.Desired, &config.Desired{})
 }
@@ -97,8 +102,8 @@ type shownFailure struct{ *diag.Failure }
 
 func (e shownFailure) Unwrap() []error { return []error{e.Failure, diag.ErrShown} }
 
-// checkLabel refuses a snapshot or a plan that was made for another cluster of the configuration. It compares
-// labels, because cluster_id is optional. The argument what is "snapshot" or "plan".
+// checkLabel refuses a snapshot or a plan whose label names a cluster block other than the chosen one. A label that no
+// block has is accepted. It compares labels, because cluster_id is optional. The argument what is "snapshot" or "plan".
 func (ws *workspace) checkLabel(what, label string) error {
 	d := ws.Loaded.Desired
 	if !d.IsOtherCluster(label) {

@@ -36,7 +36,7 @@ func (r *applyRun) applyMerge(ctx context.Context) (Applied, error) {
 	if err := r.useNewPlan(planned, notes); err != nil {
 		return Applied{}, err
 	}
-	// m is not nil from here on: if planMerge has made no plan, useNewPlan has failed.
+	// m is not nil from here on. With a nil m, planned has no Snapshot, and useNewPlan fails for such a plan.
 	if err := m.saveCursor(ctx); err != nil {
 		return Applied{}, err
 	}
@@ -51,7 +51,7 @@ func (r *applyRun) applyMerge(ctx context.Context) (Applied, error) {
 	}
 	// The way to continue is -changed, so the result must not suggest -resume.
 	result.CanResume = false
-	if m.isPostponementReported {
+	if m.isPostponementReported { // Postponed changes fail only the first job that reports them.
 		result.Reason += ". An earlier job has reported that, so it does not fail this one"
 	}
 	return Applied{Result: result, Unapplied: m.unappliedError(result), Notes: m.Notes, Unrecorded: recordErr}, nil
@@ -319,7 +319,9 @@ func (m *mergeRun) recordResult(ctx context.Context, result apply.Result, refusa
 		cursor = merge.Stopped(cursor, diag.FromError(refusal, "").Summary)
 	case result.Finished:
 		// Close the applied changes, and then reopen those that have failed the run's final check.
-		cursor = merge.Reopen(merge.Done(cursor), m.decision.Cursor.Open, result.Remainder)
+		cursor = merge.Done(cursor)
+		openBeforeRun := m.decision.Cursor.Open
+		cursor = merge.Reopen(cursor, openBeforeRun, result.Remainder)
 	case result.OnlyPostponed:
 		cursor, m.isPostponementReported = merge.Postponed(cursor, result.Deferred)
 	default:
@@ -381,7 +383,7 @@ func (m *mergeRun) unappliedError(result apply.Result) error {
 			Command: phrase.ApplyChangedCommand,
 		})
 	}
-	if len(lines) == 0 && result.Finished {
+	if len(lines) == 0 && result.Finished { // The error needs some detail, so it points to the list in the result.
 		lines = []string{"The result names them, and says what to do."}
 	}
 	err := diag.Fail("Some merged changes are not applied", "%s", strings.Join(lines, "\n"))

@@ -90,6 +90,7 @@ func (ws *workspace) openForPlan(ctx context.Context) error {
 
 // observe reads the snapshot file, or else the cluster and its journal. The configuration must be loaded.
 func observe(ctx context.Context, ws *workspace, options planner.Options, extra extraReads) (observation, error) {
+	// This also validates -traffic, so it is done even for a snapshot file.
 	traffic, err := ws.trafficMeter(measureOnRequest)
 	if err != nil {
 		return observation{}, diag.WithCode("traffic_invalid", err)
@@ -157,16 +158,18 @@ func (seen *observation) readLive(ctx context.Context, ws *workspace, t *traffic
 	}
 	seen.client, seen.live = ws.Client, snap
 	ws.noteJournalHealth(snap)
-	if journalErr == nil && !extra.hidesFindings {
-		ws.readPauseAndLock(ctx)
-	}
 	if !extra.hidesFindings {
+		if journalErr == nil {
+			ws.readPauseAndLock(ctx)
+		}
 		seen.facts = ws.newFactReader(t, snap)
 	}
+	// Tell the planner which moves ballast has started, according to the journal.
 	seen.options.Ours = recorded.OwnsMove
 	seen.options.KnowsOwnMoves = journalErr == nil && ws.Journal.KnowsOwnMoves
 	seen.options.InheritedCopies = recorded.InheritedCopies(snap)
 	seen.options.OursInLogDir = recorded.HasLogDirMove
+	// A hold is a min ISR that an apply has temporarily lowered.
 	seen.snapshot = temporary.WithoutHolds(snap, recorded.SortedSettings())
 	return nil
 }

@@ -34,7 +34,8 @@ type Options struct {
 	Sandbox string
 	// Traffic is DayTraffic, NoTraffic, a duration, or "" for the command's default.
 	Traffic string
-	// SampleInterval is the time between two readings of a log whose timestamps do not show its rate.
+	// SampleInterval is the time between two samples of a partition. Traffic is measured with such samples if the
+	// timestamps of the partition's records do not show its write rate.
 	SampleInterval time.Duration
 
 	// Targets has globs of the addresses to plan. If it is empty, everything is planned.

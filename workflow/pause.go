@@ -8,8 +8,8 @@ import (
 	"ballast/state"
 )
 
-// WarnOfUnguardedDisks reads the cluster and its traffic. It warns of the disks
-// that could fill during a pause of the given length. It also warns if it cannot check the disks.
+// WarnOfUnguardedDisks reads the cluster and its traffic. It warns of the disks that could fill during a pause of
+// the given length, while no run watches them. It also warns if it cannot check the disks.
 func (c *Cluster) WarnOfUnguardedDisks(ctx context.Context, length time.Duration) {
 	snap, err := c.traffic.read(ctx, c.Client)
 	if err != nil {

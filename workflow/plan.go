@@ -39,8 +39,9 @@ func Plan(ctx context.Context, o Options) (result Planned) {
 	ws := newWorkspace(o)
 	defer ws.close()
 	defer ws.nameCluster(&result)
-	whole, seen := planTargets(ctx, ws, extraReads{})
-	return seen.result(leaveOutTeams(ctx, seen, whole, errorsOf))
+	forAllTeams, seen := planTargets(ctx, ws, extraReads{})
+	final := leaveOutTeams(ctx, seen, forAllTeams, errorsOf)
+	return seen.result(final)
 }
 
 // nameCluster adds the cluster's label to a plan that failed early, so that its title still names the cluster.
@@ -56,7 +57,7 @@ func (ws *workspace) nameCluster(planned *Planned) {
 // planToApply is like Plan, but also leaves out a team whose changes apply would refuse, such as a deletion
 // without consent.
 func planToApply(ctx context.Context, ws *workspace) Planned {
-	whole, seen := planTargets(ctx, ws, extraReads{})
+	forAllTeams, seen := planTargets(ctx, ws, extraReads{})
 	errorsOrRefusals := func(p *plans.Plan) []diag.Diagnostic {
 		if !p.CanApply() {
 			return errorsOf(p)
@@ -66,11 +67,12 @@ func planToApply(ctx context.Context, ws *workspace) Planned {
 		}
 		return refusalByApply(ctx, ws, seen.snapshot, p)
 	}
-	return seen.result(leaveOutTeams(ctx, seen, whole, errorsOrRefusals))
+	final := leaveOutTeams(ctx, seen, forAllTeams, errorsOrRefusals)
+	return seen.result(final)
 }
 
 // Explain returns the reasons for the placement of one partition. It fails if the partition does not exist, or
-// if the cluster was not read. It cannot explain the plan of a review.
+// if the cluster was not read. It cannot explain the plan of a review or a merge.
 func (planned Planned) Explain(topic string, partition int32) (*planner.Explanation, error) {
 	if planned.Snapshot == nil {
 		return nil, errors.New("the configuration or the cluster could not be read")
@@ -98,7 +100,7 @@ func planTargets(ctx context.Context, ws *workspace, extra extraReads) (Planned,
 	if d == nil {
 		return Planned{Plan: planner.Errored(options, nil)}, observation{}
 	}
-	if ws.Options.Throttle != nil {
+	if ws.Options.Throttle != nil { // The option replaces the throttle in ws.Loaded, so save the declared one.
 		ws.declaredThrottle = new(d.Apply.Throttle)
 		d.Apply.Throttle = *ws.Options.Throttle
 	}
@@ -142,15 +144,14 @@ func (seen observation) plan(ctx context.Context, d *config.Desired, scope plans
 			refused, validationErr = seen.refusalsOf(ctx, p)
 		}
 	}
-	var valueValidationErr error
-	options.RefusedValues, valueValidationErr = seen.valueRefusalsOf(ctx, p)
-	validationErr = cmp.Or(validationErr, valueValidationErr)
+	refusedValues, valueValidationErr := seen.valueRefusalsOf(ctx, p)
 	options.Refused = refused
+	options.RefusedValues = refusedValues
 	if len(options.Refused) > 0 || len(options.RefusedValues) > 0 {
 		p = planner.Make(d, seen.snapshot, options)
 	}
-	if validationErr != nil {
-		p.Diagnostics = append(p.Diagnostics, unreadWarnings(state.PartValidation, validationErr)...)
+	if err := cmp.Or(validationErr, valueValidationErr); err != nil {
+		p.Diagnostics = append(p.Diagnostics, unreadWarnings(state.PartValidation, err)...)
 	}
 	return Planned{Plan: p, desired: d, options: options}
 }

@@ -19,7 +19,7 @@ import (
 func Snapshot(ctx context.Context, o Options) (*state.Snapshot, error) {
 	ws := newWorkspace(o)
 	defer ws.close()
-	ws.needOnly() // Load only the cluster and journal blocks.
+	ws.needOnlyClusterAndJournal()
 	snap, err := ws.takeSnapshot(ctx)
 	if err == nil {
 		err = controllerError(snap.Unread...)
@@ -35,8 +35,9 @@ func Snapshot(ctx context.Context, o Options) (*state.Snapshot, error) {
 	return snap, nil
 }
 
-// ReadState returns the configuration, and the brokers and topics of the snapshot file or the live cluster. It fails if
-// one of them cannot be read. The configuration is optional if the options name a snapshot file or a cluster.
+// ReadState returns the configuration and a snapshot of the brokers and topics. The snapshot comes from the snapshot
+// file or the live cluster. ReadState fails if it cannot read the configuration or the snapshot. The configuration is
+// optional if the options name a snapshot file or a cluster.
 func ReadState(ctx context.Context, o Options) (*config.Loaded, *state.Snapshot, error) {
 	ws := newWorkspace(o)
 	defer ws.close()
@@ -63,7 +64,7 @@ func Topics(ctx context.Context, o Options, filter topics.Options) (*topics.Repo
 func SavedStatus(ctx context.Context, o Options) (*status.Report, error) {
 	ws := newWorkspace(o)
 	defer ws.close()
-	ws.needOnly() // Load only the cluster and journal blocks.
+	ws.needOnlyClusterAndJournal()
 	snap, err := ws.readFullState(ctx)
 	if err != nil {
 		return nil, err

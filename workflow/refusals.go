@@ -25,13 +25,13 @@ import (
 
 // refusalsOf returns, for each topic, why the brokers would refuse to create it, add its partitions or change
 // its configs. Only the brokers know their policies (create.topic.policy.class.name) and their vendor's rules.
-// noAnswer is set if the validation itself failed.
-func (seen observation) refusalsOf(ctx context.Context, p *plans.Plan) (_ map[string]error, noAnswer error) {
+// validationErr is set if the brokers did not answer.
+func (seen observation) refusalsOf(ctx context.Context, p *plans.Plan) (_ map[string]error, validationErr error) {
 	// A plan with -what-if uses brokers that do not exist, so the cluster would always refuse it.
 	if seen.client == nil || seen.options.WhatIf {
 		return nil, nil
 	}
-	refusals, noAnswer := seen.client.Refusals(ctx, trialOf(p))
+	refusals, validationErr := seen.client.Refusals(ctx, trialOf(p))
 	// Ignore temporary refusals, such as that of a new partition on a broker that is down.
 	maps.DeleteFunc(refusals, func(topic string, err error) bool {
 		return errors.Is(err, kerr.InvalidReplicaAssignment) && isRefusalTemporary(seen.snapshot, p.ChangeOf(topic))
@@ -46,7 +46,7 @@ func (seen observation) refusalsOf(ctx context.Context, p *plans.Plan) (_ map[st
 				onlyAssignmentRefused[topic] = stillRefused[topic] == nil
 			}
 		}
-		noAnswer = cmp.Or(noAnswer, err)
+		validationErr = cmp.Or(validationErr, err)
 	}
 	reasons := map[string]error{}
 	for topic, err := range refusals {
@@ -56,7 +56,7 @@ func (seen observation) refusalsOf(ctx context.Context, p *plans.Plan) (_ map[st
 		}
 		reasons[topic] = diag.WithRemedies(fmt.Errorf("%s\n%s", phrase.Safe(err.Error()), advice), remedies...)
 	}
-	return reasons, noAnswer
+	return reasons, validationErr
 }
 
 // existsUnseen explains why a plan creates a topic that the controller already has.
@@ -70,26 +70,26 @@ func (seen observation) valueRefusalsOf(ctx context.Context, p *plans.Plan) (map
 		return nil, nil
 	}
 	requests := lists.Map(p.Values, func(c plans.ValueChange) state.AlterValues { return c.Alteration() })
-	refusals, noAnswer := seen.client.ValueRefusals(ctx, requests)
+	refusals, validationErr := seen.client.ValueRefusals(ctx, requests)
 	reasons := map[state.Entity]string{}
 	for e, err := range refusals {
 		reasons[e] = phrase.Safe(err.Error())
 	}
-	return reasons, noAnswer
+	return reasons, validationErr
 }
 
-// refusalAdvice says what to do about a change that the brokers refuse.
+// refusalAdvice says what to do about a change that the brokers refuse. The text follows the brokers' error message.
 func refusalAdvice(change *plans.Change, onlyAssignmentRefused bool) (string, []diag.Remedy) {
 	if onlyAssignmentRefused {
 		return "They accept it without a choice of brokers.", []diag.Remedy{plans.HostedAdvice}
 	}
 	advice := "Correct the topic's block so that Kafka accepts it."
-	for _, k := range change.Config {
-		if removesOverride := k.Step().After == nil; removesOverride {
+	for _, configChange := range change.Config {
+		if newOverride := configChange.Step().After; newOverride == nil {
 			return advice, []diag.Remedy{{
 				Purpose: "To keep an override that the cluster sets itself",
 				In:      "its block",
-				Declare: fmt.Sprintf("ignore_config = [%q]", k.Name),
+				Declare: fmt.Sprintf("ignore_config = [%q]", configChange.Name),
 			}}
 		}
 	}
@@ -152,7 +152,7 @@ func isRefusalTemporary(snap *state.Snapshot, change *plans.Change) bool {
 }
 
 // refusalByApply returns the reason why apply would refuse a plan on this cluster, such as a missing right.
-// It returns nil if there is none.
+// It returns nil if there is none, or if the check itself fails.
 func refusalByApply(ctx context.Context, ws *workspace, snap *state.Snapshot, p *plans.Plan) []diag.Diagnostic {
 	if p.Empty() {
 		return nil
@@ -168,12 +168,13 @@ func asDiagnostics(err error) []diag.Diagnostic {
 	if !ok {
 		return nil
 	}
-	words := strings.Fields(strings.Join(refusal.Items, " ") + " " + refusal.Next)
+	detail := strings.Join(refusal.Items, " ") + " " + refusal.Next
+	detailOnOneLine := strings.Join(strings.Fields(detail), " ")
 	return []diag.Diagnostic{{
 		Severity: diag.SeverityError,
 		Code:     refusal.Code,
 		Summary:  refusal.Summary,
-		Detail:   strings.Join(words, " "),
+		Detail:   detailOnOneLine,
 		Remedies: refusal.Remedies,
 	}}
 }

@@ -1,7 +1,6 @@
 package workflow
 
 import (
-	"cmp"
 	"fmt"
 	"os"
 	"runtime/debug"
@@ -34,7 +33,7 @@ func (r *rehearsal) close() {
 }
 
 // startRehearsal starts the embedded cluster if Options.Sandbox is set. It replaces the connection flags, so
-// that the rest of the command uses that cluster.
+// that the rest of the command uses that cluster. It also makes garbage collection less frequent.
 func (r *applyRun) startRehearsal() error {
 	file := r.ws.Options.Sandbox
 	speed := r.request.Speed
@@ -54,9 +53,11 @@ func (r *applyRun) startRehearsal() error {
 		// At the program's usual setting, garbage collection would take a third of a rehearsal's time.
 		debug.SetGCPercent(300)
 	}
-	clock := sandbox.NewScaled(speed)
+	var clock sandbox.Clock
 	if asFastAsPossible := speed == 0; asFastAsPossible {
 		clock = sandbox.NewVirtual(time.Now())
+	} else {
+		clock = sandbox.NewScaled(speed)
 	}
 	options := sandbox.Options{Listen: "127.0.0.1:0", Snapshot: snap, Clock: clock, Link: r.request.Link}
 	box, err := r.request.StartCluster(options)
@@ -76,7 +77,10 @@ func (r *applyRun) startRehearsal() error {
 // -link has set it. Then it shows the speeds that the rehearsal assumes.
 func (r *applyRun) prepareRehearsal() {
 	limits := r.Plan.Apply
-	rate := cmp.Or(r.ws.Options.Throttle, &limits.Throttle).BytesPerSecond
+	rate := limits.Throttle.BytesPerSecond
+	if override := r.ws.Options.Throttle; override != nil {
+		rate = override.BytesPerSecond
+	}
 	if limits.ThrottleSide == config.FollowerSide {
 		// Only receivers are throttled, so one leader can send at this rate to several of them.
 		brokers := len(r.rehearsal.box.Bootstrap())

@@ -22,7 +22,7 @@ import (
 // Review makes the plan of a pull request (`plan -base`). It plans only the settings that the checked-out
 // commit has changed since it branched from the given base revision. If the plan has errors, the pull request
 // should not be merged.
-func Review(ctx context.Context, o Options, base string) (result Planned) {
+func Review(ctx context.Context, o Options, baseRevision string) (result Planned) {
 	ws := newWorkspace(o)
 	defer ws.close()
 	defer ws.nameCluster(&result)
@@ -35,8 +35,11 @@ func Review(ctx context.Context, o Options, base string) (result Planned) {
 	}
 	defer h.Close()
 	r := &review{ws: ws, history: h, options: options, request: merge.PullRequest{Head: h.Latest}}
-	planned, err := r.plan(ctx, base)
-	if err = errors.Join(cmp.Or(err, r.readErr), h.Err()); err != nil {
+	planned, err := r.plan(ctx, baseRevision)
+	if err == nil {
+		err = r.readErr
+	}
+	if err = errors.Join(err, h.Err()); err != nil {
 		return failedPlan(ctx, ws, err)
 	}
 	return planned
@@ -49,7 +52,8 @@ type review struct {
 	options planner.Options
 	// request has the versions of the configuration:
 	//   - Head is the pull request's version.
-	//   - Target is the base branch's version, which can have errors.
+	//   - Target is the base branch's version, which can have errors. If the pull request has moved the
+	//     configuration, readBase reads Target again from the old directory.
 	//   - Base is what Head is compared with. It is Target, but parts with errors come from the last applied commits.
 	request merge.PullRequest
 	// readErr is the first failure of request.Read. Package merge reads the last applied commits on demand, and
@@ -61,7 +65,7 @@ type review struct {
 func (r *review) reader(ctx context.Context) merge.Reader {
 	return func(commit, dir string, only config.Part) (*merge.Version, error) {
 		v, err := r.history.Read(ctx, commit, dir, only)
-		if !errors.Is(err, merge.ErrUnusableCommit) {
+		if err != nil && !errors.Is(err, merge.ErrUnusableCommit) {
 			r.readErr = cmp.Or(r.readErr, err)
 		}
 		return v, err
@@ -74,8 +78,8 @@ func (r *review) warn(code, summary, detail string, args ...any) {
 
 // plan reads the base and the cluster, and plans the difference. Only a failure to read the repository is
 // returned as an error. Problems with the configuration or the cluster become errors in the plan.
-func (r *review) plan(ctx context.Context, base string) (Planned, error) {
-	commit, err := r.resolve(ctx, base)
+func (r *review) plan(ctx context.Context, baseRevision string) (Planned, error) {
+	commit, err := r.resolve(ctx, baseRevision)
 	if err != nil {
 		return Planned{}, err
 	}
@@ -83,20 +87,27 @@ func (r *review) plan(ctx context.Context, base string) (Planned, error) {
 		return Planned{}, err
 	}
 	isInFile := func(d diag.Diagnostic) bool { return d.File != "" }
-	isBaseBroken := slices.ContainsFunc(merge.SharedErrors(r.request.Target.Loaded), isInFile)
+	targetHasFileErrors := slices.ContainsFunc(merge.SharedErrors(r.request.Target.Loaded), isInFile)
 	if len(merge.SharedErrors(r.ws.Loaded)) > 0 {
-		if isBaseBroken {
+		if targetHasFileErrors {
 			r.warn("base_unreadable", "The base branch has errors, too",
 				"No merge is applied until they are fixed. Merge their fix first.")
 		}
 		return Planned{Plan: planner.Errored(r.options, nil)}, nil
 	}
-	if isBaseBroken {
+	if targetHasFileErrors {
 		// A CI job on the base branch takes the snapshots, and can fail while that branch has errors. Accept an old
 		// snapshot, so that a pull request can fix the branch.
 		r.ws.Options.MaxSnapshotAge = 0 // 0 means no limit.
 	}
-	r.checkClusterID(commit)
+	if r.mayReplaceCluster() {
+		r.warnOfOtherCluster(commit)
+		if r.ws.saved.snapshot != nil {
+			// Discard the snapshot and go on. Failing would block the fix: no job can take a new snapshot until the
+			// corrected cluster block is merged.
+			r.ws.saved = savedSnapshot{err: errOtherCluster}
+		}
+	}
 	if r.awaitsFirstSnapshot() {
 		r.warn("no_snapshot", "This cluster has no snapshot yet",
 			"Without one, the review cannot show copies or conflicts, or check policies. "+
@@ -142,20 +153,23 @@ func (r *review) planWith(ctx context.Context, seen *observation, isBehind bool)
 		caughtUp = r.request.CatchUp(planFromObserved)
 	}
 	seen.snapshot = caughtUp
+	isSimulated := caughtUp != observed
+	if isSimulated {
+		// Without a client, the brokers do not validate the plan. They would refuse requests that depend on the
+		// simulated merges, such as a config change of a topic that does not exist yet.
+		seen.client = nil
+	}
 	planFromCaughtUp := func(d *config.Desired, scope plans.Scope) *plans.Plan { return seen.plan(ctx, d, scope).Plan }
-	if caughtUp == observed { // There was nothing to catch up with.
+	if !isSimulated {
 		return r.request.Review(planFromCaughtUp)
 	}
-	// Without a client, the brokers do not validate the plan. They would refuse requests that depend on the simulated
-	// merges, such as a config change of a topic that does not exist yet.
-	seen.client = nil
 	return r.request.ReviewAfterJob(caughtUp, planFromCaughtUp, planFromObserved)
 }
 
-// resolve returns the commit to compare with, which is the common ancestor of base and the head. If base has
-// newer commits, the pull request does not undo them, so they must not appear as differences.
-func (r *review) resolve(ctx context.Context, base string) (string, error) {
-	commit, err := r.history.Resolve(ctx, base)
+// resolve returns the commit to compare with, which is the common ancestor of baseRevision and the head. If the base
+// branch has newer commits, the pull request does not undo them, so they must not appear as differences.
+func (r *review) resolve(ctx context.Context, baseRevision string) (string, error) {
+	commit, err := r.history.Resolve(ctx, baseRevision)
 	if err != nil {
 		return "", err
 	}
@@ -168,12 +182,12 @@ func (r *review) resolve(ctx context.Context, base string) (string, error) {
 	return common, err
 }
 
-// awaitsFirstSnapshot reports whether the file of -snapshot is unusable, and the base branch could not have produced
-// it: the base has errors, or does not declare this cluster. The review then goes on without the cluster's state.
+// awaitsFirstSnapshot reports whether a usable -snapshot file is missing because the base branch cannot take one yet.
+// That is the case if the base branch has errors, or does not declare this cluster.
 func (r *review) awaitsFirstSnapshot() bool {
-	base := r.request.Target
-	isBroken := len(merge.SharedErrors(base.Loaded)) > 0
-	cannotTakeSnapshots := isBroken || base.IsEmpty() || base.Desired.Cluster.Name != r.ws.Loaded.Desired.Cluster.Name
+	target := r.request.Target
+	isBroken := len(merge.SharedErrors(target.Loaded)) > 0
+	cannotTakeSnapshots := isBroken || target.IsEmpty() || target.Desired.Cluster.Name != r.ws.Loaded.Desired.Cluster.Name
 	return cannotTakeSnapshots && r.isSnapshotUnusable()
 }
 
@@ -185,37 +199,41 @@ func (r *review) isSnapshotUnusable() bool {
 	return r.ws.Options.Snapshot != "" && (isMissing || isOfOtherCluster)
 }
 
+// errOtherCluster marks a snapshot that review.plan has discarded.
 var errOtherCluster = errors.New("the snapshot has another cluster id")
 
-// checkClusterID warns if the pull request points a cluster block at another cluster, such as a rebuilt one. It
-// discards a snapshot that has another id, so that the review can go on without one. Failing would block the fix:
-// no job can take a new snapshot until the corrected cluster block is merged.
-func (r *review) checkClusterID(baseCommit string) {
-	base, snap, head := r.request.Target, r.ws.saved.snapshot, r.ws.Loaded.Desired
+// mayReplaceCluster reports whether the head's cluster_id may belong to another cluster than before, such as a rebuilt
+// one. It can return true only if there is no snapshot, or if the snapshot has another id.
+func (r *review) mayReplaceCluster() bool {
+	target, snap, head := r.request.Target, r.ws.saved.snapshot, r.ws.Loaded.Desired
 	declared := head.Identity()
 	if declared.ID == "" {
-		return
+		return false
 	}
 	snapshotFits := snap != nil && (snap.ClusterID == declared.ID || snap.ClusterID == "")
 	if snapshotFits {
-		return
+		return false
 	}
 	if snap != nil && head.IsOtherCluster(snap.ClusterName) {
-		return // checkLabel refuses the snapshot.
+		return false // checkLabel refuses the snapshot.
 	}
-	isBaseReadable := base.Desired != nil
-	baseLacksID := isBaseReadable && !base.IsEmpty() && base.Desired.Identity().ID == ""
-	onlyAddsID := baseLacksID && slices.Equal(base.Desired.Cluster.Bootstrap, head.Cluster.Bootstrap)
-	if onlyAddsID {
-		// The addresses are the same, so this is still the same cluster. Keep the snapshot, so that the plan reports
-		// a wrong cluster_id as an error.
-		return
-	}
-	// The base loads as empty if none of its cluster blocks matches this cluster. If it has a block with the same
-	// label anyway, the pull request has changed that block's cluster_id.
-	replacesCluster := isBaseReadable && base.IsEmpty() && slices.Contains(base.Clusters, declared.Label)
+	// If the pull request adds an id and keeps the addresses, this is still the same cluster. The snapshot is then
+	// kept, so that the plan reports a wrong cluster_id as an error.
+	targetLacksID := target.Desired != nil && !target.IsEmpty() && target.Desired.Identity().ID == ""
+	onlyAddsID := targetLacksID && slices.Equal(target.Desired.Cluster.Bootstrap, head.Cluster.Bootstrap)
+	return !onlyAddsID
+}
+
+// warnOfOtherCluster warns if the pull request has changed a cluster_id, or else if there is a snapshot.
+// Call it only if mayReplaceCluster is true, so that any snapshot is of another cluster.
+func (r *review) warnOfOtherCluster(baseCommit string) {
+	target, snap := r.request.Target, r.ws.saved.snapshot
+	// For example, the id in `cluster "prod"` changes from A to B. The base branch then has no configuration for
+	// cluster B, but it does have the label "prod".
+	isNewCluster := target.Desired != nil && target.IsEmpty()
+	reusesLabel := slices.Contains(target.Clusters, r.ws.Loaded.Desired.Identity().Label)
 	switch {
-	case replacesCluster:
+	case isNewCluster && reusesLabel:
 		r.warn("stops_merges", "The new cluster_id makes this a new cluster",
 			"Merges no longer reach the old one. "+
 				"To create everything on the new one, run its first job with -since %.12s.", baseCommit)
@@ -223,9 +241,6 @@ func (r *review) checkClusterID(baseCommit string) {
 		r.warn("no_snapshot", "The snapshot is of another cluster",
 			"Its id is %q, so this review does not use it. "+
 				"If the addresses still lead to that cluster, every job stops.", snap.ClusterID)
-	}
-	if snap != nil {
-		r.ws.saved = savedSnapshot{err: errOtherCluster}
 	}
 }
 
@@ -241,10 +256,16 @@ func (r *review) planAfterFailedRead(ctx context.Context, failure error) (Planne
 			"%s. %s\nFix that before you merge, or the first job fails.", cause.Summary, cause.Detail)
 		return r.planWithoutCluster(ctx)
 	}
-	if r.isSnapshotUnusable() || code == "snapshot_too_old" || code == codeUnreachable {
-		if planned, err := r.planWithoutCluster(ctx); err != nil || r.changesNothing(planned.Plan) {
-			return planned, err
+	isStateUnavailable := r.isSnapshotUnusable() || code == "snapshot_too_old" || code == codeUnreachable
+	if isStateUnavailable {
+		planned, err := r.planWithoutCluster(ctx)
+		if err != nil {
+			return Planned{}, err
 		}
+		if r.changesNothing(planned.Plan) {
+			return planned, nil
+		}
+		// The pull request may change this cluster, so it fails below.
 	}
 	if r.isSnapshotUnusable() {
 		failure = diag.FailAt(diag.Source{}, "snapshot_unreadable", "This review needs a snapshot of the cluster",
@@ -256,13 +277,13 @@ func (r *review) planAfterFailedRead(ctx context.Context, failure error) (Planne
 
 // addsConfiguration reports whether the base has no configuration of this cluster, in any directory.
 func (r *review) addsConfiguration(ctx context.Context) bool {
-	base := r.request.Target
-	if len(merge.SharedErrors(base.Loaded)) > 0 || !base.IsEmpty() {
+	target := r.request.Target
+	if len(merge.SharedErrors(target.Loaded)) > 0 || !target.IsEmpty() {
 		return false
 	}
 	// Find returns another directory if the pull request has only moved the configuration.
-	dir, err := r.history.Find(ctx, base.Commit, "")
-	return err == nil && dir == base.Dir
+	dir, err := r.history.Find(ctx, target.Commit, "")
+	return err == nil && dir == target.Dir
 }
 
 // changesNothing reports whether a pull request is known to change nothing but cluster blocks. Those do not count, so
@@ -271,8 +292,8 @@ func (r *review) addsConfiguration(ctx context.Context) bool {
 // The plan p was made without the cluster, so it can miss changes. For example, a changed rule for undeclared topics
 // shows up only as changes of the live topics that it matches. So changesNothing also compares the declarations.
 func (r *review) changesNothing(p *plans.Plan) bool {
-	base := r.request.Target.Desired
-	if base == nil || !base.DeclaresSameAs(r.request.Head.Desired) {
+	target := r.request.Target.Desired
+	if target == nil || !target.DeclaresSameAs(r.request.Head.Desired) {
 		return false
 	}
 	return lists.All(p.Review.Blocks, func(b config.BlockChange) bool { return strings.HasPrefix(b.Block, "cluster ") })
@@ -294,9 +315,9 @@ func (r *review) lastApplied(ctx context.Context) ([]state.AppliedCommit, error)
 		if r.ws.saved.err != nil {
 			return nil, diag.WithCode("snapshot_unreadable", r.ws.saved.err)
 		}
-		snap, base := r.ws.saved.snapshot, r.request.Target
-		isBaseEmpty := base.Desired != nil && base.IsEmpty()
-		if isBaseEmpty && snap.ClusterName != r.ws.Loaded.Desired.Cluster.Name {
+		snap, target := r.ws.saved.snapshot, r.request.Target
+		isTargetEmpty := target.Desired != nil && target.IsEmpty()
+		if isTargetEmpty && snap.ClusterName != r.ws.Loaded.Desired.Cluster.Name {
 			// The snapshot was taken for a different configuration of the same Kafka cluster, so its last applied
 			// commits do not apply here.
 			return nil, nil
@@ -329,12 +350,14 @@ func (r *review) connectForReview(ctx context.Context) error {
 // readBase reads the configuration as it was before the pull request. If parts of it are missing or have
 // errors, they are read from the last applied commits instead.
 func (r *review) readBase(ctx context.Context, lastApplied []state.AppliedCommit) error {
+	var usableTarget *merge.Version
 	target, err := r.locateTarget(ctx, lastApplied)
-	if err != nil && !errors.Is(err, merge.ErrUnusableCommit) {
+	switch {
+	case errors.Is(err, merge.ErrUnusableCommit):
+		// Without a usable target, ReadBase takes the last applied commit.
+	case err != nil:
 		return err
-	}
-	var usableTarget *merge.Version // Without one, ReadBase takes the last applied commit.
-	if err == nil {
+	default:
 		r.request.Target = target
 		if canBeBase(target, lastApplied) {
 			usableTarget = target

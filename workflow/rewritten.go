@@ -62,7 +62,7 @@ func (m *mergeRun) explainOtherHistory(ctx context.Context, c journal.Cursor, wh
 			"continue from the commit that has the same files:\n  " + m.suggestSince(replacement))
 	}
 
-	owner, err := m.otherOwnerOfLabel(ctx, c)
+	owner, err := m.otherOwnerOfCursor(ctx, c)
 	if err != nil {
 		return err
 	}
@@ -92,6 +92,9 @@ func (m *mergeRun) replacementOfLastApplied(ctx context.Context, c journal.Curso
 	}
 	appliedTree := c.Trees[c.Commit]
 	replacement := commitOfTree[appliedTree]
+	if replacement == "" {
+		return "", nil
+	}
 	// Suppose that jobs have applied A, B and a revert of B, and a force push then drops the revert. A has the files
 	// that were applied last, but continuing from A would apply B again.
 	wouldRepeatMerges, err := h.Precedes(ctx, replacement, lastShared)
@@ -101,9 +104,9 @@ func (m *mergeRun) replacementOfLastApplied(ctx context.Context, c journal.Curso
 	return replacement, nil
 }
 
-// otherOwnerOfLabel describes the other repository or directory that a cursor belongs to. It returns "" if the cursor
+// otherOwnerOfCursor describes the other repository or directory that a cursor belongs to. It returns "" if the cursor
 // can belong to this configuration.
-func (m *mergeRun) otherOwnerOfLabel(ctx context.Context, c journal.Cursor) (string, error) {
+func (m *mergeRun) otherOwnerOfCursor(ctx context.Context, c journal.Cursor) (string, error) {
 	h := m.history
 	isHeadOlder, err := h.Precedes(ctx, h.Head, c.Commit)
 	if err != nil {
@@ -150,8 +153,12 @@ func (m *mergeRun) lastSharedCommit(ctx context.Context, c journal.Cursor) (stri
 	return "", nil
 }
 
-// moveCursor replaces the commits of a cursor with commits that have the same files, if the history of -since
-// has any. It reports whether the commit of -since has the same files as the last applied commit.
+// moveCursor adapts a cursor to the history of -since. It replaces each commit in c.Open and c.Behind with a commit
+// that has the same files, if that history has one. It reports whether the commit of -since has the same files as
+// the last applied commit.
+//
+// c.Commit stays unchanged, so that this run later adds it to c.Earlier. A job in the old repository then finds its
+// own commit in c.Earlier, and knows that it is behind.
 func (m *mergeRun) moveCursor(
 	ctx context.Context, c journal.Cursor,
 ) (_ journal.Cursor, hasAppliedFiles bool, err error) {
@@ -174,10 +181,11 @@ func (m *mergeRun) moveCursor(
 			c.Behind[i].Commit, c.Behind[i].Dir = same, m.history.Dir
 		}
 	}
-	hasAppliedFiles = commitOfTree[c.Trees[c.Commit]] == since
+	appliedTree := c.Trees[c.Commit]
+	newestWithAppliedFiles := commitOfTree[appliedTree]
+	hasAppliedFiles = newestWithAppliedFiles == since // since is the newest commit of its own history.
 	if hasAppliedFiles {
-		// The cursor now belongs to this directory and repository, but c.Commit still names the old commit. This run
-		// later moves it to c.Earlier. A job in the old repository finds its commit there, and knows that it is behind.
+		// The cursor now belongs to this directory and repository.
 		c.Dir = m.history.Dir
 		c.FirstCommit = "" // lockCursor fills in the first commit of this repository.
 	}

@@ -50,10 +50,10 @@ func (ws *workspace) readPauseAndLock(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, 3*time.Second)
 	defer cancel()
 	if ws.Journal == nil {
-		if ws.openJournal(ctx, nil) != nil {
+		if err := ws.openJournal(ctx, nil); err != nil {
 			return
 		}
-		_, _ = ws.Journal.Read(ctx)
+		_, _ = ws.Journal.Read(ctx) // The journal has the pause.
 	}
 	if ws.Journal.LastRead().Unfinished() {
 		_, _ = ws.Journal.HeldBy(ctx)
@@ -73,11 +73,10 @@ func (ws *workspace) fitToJournal(r diag.Remedy) diag.Remedy {
 	isDown := isJournalInCluster && ws.isJournalDown
 	isLocked := waitsForLock && ws.Journal.WasHeldByAnother()
 	isPaused := name == "apply" && ws.Journal.PauseAt(time.Now()) != nil
-	needsNoEdit := r.Declare == ""
 	switch {
 	case r.Repairs && isDown:
 		return ws.withLocalJournal(r)
-	case r.Repairs && isLocked && needsNoEdit && ws.unfinishedPlanDrains(r.Command.Targets()):
+	case r.Repairs && isLocked && ws.unfinishedPlanCovers(r):
 		return diag.Remedy{Notes: []string{"The running apply rebuilds these replicas."}}
 	case r.Repairs && isLocked:
 		r.First, r.Command = phrase.PauseCommand, r.Command.With("-ignore-pause")
@@ -114,6 +113,13 @@ func (ws *workspace) lastUnfinishedPlan() *plans.Plan {
 	}
 	p, _ := ws.Journal.LastRead().Begin.DecodePlan(ws.Journal.Name())
 	return p
+}
+
+// unfinishedPlanCovers reports whether the unfinished apply already does the repair that a remedy suggests. It cannot
+// if the remedy first needs an edit of the files.
+func (ws *workspace) unfinishedPlanCovers(r diag.Remedy) bool {
+	needsNoEdit := r.Declare == ""
+	return needsNoEdit && ws.unfinishedPlanDrains(r.Command.Targets())
 }
 
 // unfinishedPlanDrains reports whether the unfinished apply empties all of the given brokers. Each is named by its
@@ -188,7 +194,9 @@ func asksForBrokerWork(d *config.Desired, p *plans.Plan, id state.BrokerID) bool
 	if slices.Contains(p.Drains(), plans.BrokerAddress(id)) {
 		return asksToEmpty
 	}
-	return asksToEmpty || b.NoLeaders || b.Leads || b.Undrain || len(b.LogDirs) > 0
+	setsLeaders := b.NoLeaders || b.Leads
+	hasLogDirBlocks := len(b.LogDirs) > 0
+	return asksToEmpty || setsLeaders || b.Undrain || hasLogDirBlocks
 }
 
 // deadBrokersInTheWay returns the dead brokers that block a plan. A move waits if it keeps a replica on one of them.

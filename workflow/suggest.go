@@ -65,6 +65,7 @@ func (in Invocation) inheritedFlags(command string) (words []string) {
 	}
 	inherit("cluster", o.Config.Cluster)
 	// After a rehearsal, a suggested apply is a rehearsal, too, and a suggested plan reads the same snapshot.
+	// A command has at most one of the two flags: apply has -sandbox, and commands such as plan have -snapshot.
 	snapshot := cmp.Or(o.Snapshot, o.Sandbox)
 	staysOffline := canInherit("sandbox", o.Sandbox) || canInherit("snapshot", snapshot)
 	if staysOffline {

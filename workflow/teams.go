@@ -51,8 +51,8 @@ func attributeErrors(ctx context.Context, seen observation, d *config.Desired, p
 		return
 	}
 	s := &teamFilter{seen: seen, desired: d, objections: errorsOf}
-	_, onlyTeamsAtFault := s.separate(ctx, p) // This collects the teams' errors in s.errors.
-	if onlyTeamsAtFault {
+	if _, ok := s.separate(ctx, p); ok {
+		// Every error belongs to a team. Replace the plan's errors by those that separate has attributed.
 		warnings := slices.DeleteFunc(p.Diagnostics, diag.IsError)
 		p.Diagnostics = slices.Concat(s.errors, warnings)
 	}
@@ -75,7 +75,8 @@ type teamFilter struct {
 }
 
 // separate leaves out the teams that have errors and plans again, until it gets a plan without errors. It
-// reports false if no team was left out, or if an error belongs to no team.
+// records those teams in s.leftOut, and their errors in s.errors. It reports false if no team was left out, or if
+// an error belongs to no team.
 func (s *teamFilter) separate(ctx context.Context, p *plans.Plan) (rest Planned, ok bool) {
 	for errs := s.objections(p); len(errs) > 0; errs = s.objections(p) {
 		blamed := lists.Filter(errs, func(d diag.Diagnostic) bool { return s.isIncluded(s.teamOf(d)) })
@@ -87,17 +88,21 @@ func (s *teamFilter) separate(ctx context.Context, p *plans.Plan) (rest Planned,
 		if len(blamed) == 0 {
 			return Planned{}, false
 		}
-		s.errors = append(s.errors, blamed...)
-		s.leftOut = lists.SortedUnique(lists.Map(s.errors, s.teamOf))
-		// The planner also reports the errors from loading the files. Drop those of the teams that are left out.
-		options := &s.seen.options
-		options.ConfigDiagnostics = lists.Filter(options.ConfigDiagnostics, func(d diag.Diagnostic) bool {
-			return !slices.Contains(s.leftOut, s.teamOf(d))
-		})
+		s.leaveOutTeamsOf(blamed)
 		rest = s.seen.plan(ctx, s.desired.WithoutTeams(s.leftOut), plans.Scope{})
 		p = rest.Plan
 	}
 	return rest, len(s.leftOut) > 0
+}
+
+// leaveOutTeamsOf records the given errors, and marks their teams as left out.
+func (s *teamFilter) leaveOutTeamsOf(errs []diag.Diagnostic) {
+	s.errors = append(s.errors, errs...)
+	s.leftOut = lists.SortedUnique(lists.Map(s.errors, s.teamOf))
+	// The planner also reports the errors from loading the files. Drop those of the teams that are left out.
+	s.seen.options.ConfigDiagnostics = lists.Filter(s.seen.options.ConfigDiagnostics, func(d diag.Diagnostic) bool {
+		return !slices.Contains(s.leftOut, s.teamOf(d))
+	})
 }
 
 // acceptsEmptyPlan reports whether a plan without any changes could be applied.
@@ -176,7 +181,8 @@ func (s *teamFilter) earlyRevocations(rest *plans.Plan) (errs []diag.Diagnostic)
 		)
 		for _, revoked := range revocations {
 			revocation := plans.ACLChange{ACL: revoked, Revokes: true}
-			if slices.ContainsFunc(unapplied, revocation.Needs) {
+			waitsForTeam := slices.ContainsFunc(unapplied, revocation.Needs)
+			if waitsForTeam {
 				errs = append(errs, revocationWaits(revoked, a.Team))
 			}
 		}

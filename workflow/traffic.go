@@ -50,10 +50,10 @@ type trafficMeter struct {
 	// dayRates caches the mean rates of the last day. It is the latest snapshot for which all of them were measured.
 	dayRates *state.Snapshot
 
-	// earlier is the reading at the start of the window.
-	earlier *state.Snapshot
-	// nextEarlier is a newer reading. Once it is one window old, it replaces the field earlier.
-	nextEarlier *state.Snapshot
+	// windowStart is the reading that new readings are compared with.
+	windowStart *state.Snapshot
+	// nextWindowStart is a newer reading. Once it is one window old, it becomes windowStart.
+	nextWindowStart *state.Snapshot
 	// samples has readings of the compacted topics from the start of the first window.
 	samples *state.Samples
 }
@@ -125,7 +125,7 @@ func (t *trafficMeter) addLastDay(ctx context.Context, client *kafka.Client, sna
 	return err
 }
 
-// measureLastDay is like addLastDay, but has no cache. Without the groups, the consumers' rates stay unknown.
+// measureLastDay is like addLastDay, but has no cache. Read rates need the consumer groups: see withGroups.
 func (t *trafficMeter) measureLastDay(
 	ctx context.Context, client *kafka.Client, snap *state.Snapshot, withGroups bool,
 ) error {
@@ -133,15 +133,15 @@ func (t *trafficMeter) measureLastDay(
 	if withGroups {
 		addOffsets = client.AddOffsets
 	}
-	// Look up the first records of the day before reading the offsets. Otherwise a log that is purged between
-	// the two reads would seem to have older records than it has.
-	day := client.FirstRecords(ctx, snap, snap.DayQueries(time.Now()))
+	// The order matters if records are deleted between these two reads. If the offsets came first, they would
+	// still count the deleted records.
+	firstOfDay := client.FirstRecords(ctx, snap, snap.DayQueries(time.Now()))
 	if err := addOffsets(ctx, snap); err != nil {
 		return err
 	}
-	recent := client.FirstRecords(ctx, snap, snap.RecentQueries(day))
-	samples := t.sample(ctx, client, snap, snap.DaySampleQueries(day))
-	snap.MeasureLastDay(day, recent, samples)
+	recentRecords := client.FirstRecords(ctx, snap, snap.RecentQueries(firstOfDay))
+	samples := t.sample(ctx, client, snap, snap.DaySampleQueries(firstOfDay))
+	snap.MeasureLastDay(firstOfDay, recentRecords, samples)
 	return ctx.Err()
 }
 
@@ -177,7 +177,7 @@ func (t *trafficMeter) sample(
 // waits for the length of the window. Later calls do not wait: they use a reading that is at least one window
 // old.
 func (t *trafficMeter) readWindow(ctx context.Context, client *kafka.Client) (*state.Snapshot, error) {
-	if t.earlier == nil {
+	if t.windowStart == nil {
 		first, err := t.readWithOffsets(ctx, client)
 		if err != nil {
 			return nil, err
@@ -189,7 +189,7 @@ func (t *trafficMeter) readWindow(ctx context.Context, client *kafka.Client) (*s
 		if err != nil {
 			return nil, err
 		}
-		t.earlier = first
+		t.windowStart = first
 	}
 	snap, err := t.readWithOffsets(ctx, client)
 	if err != nil {
@@ -197,13 +197,13 @@ func (t *trafficMeter) readWindow(ctx context.Context, client *kafka.Client) (*s
 	}
 	// Move the start of the window forward, but only to a reading that is at least one window old.
 	switch {
-	case t.nextEarlier == nil:
-		t.nextEarlier = snap
-	case snap.TakenAt.Sub(t.nextEarlier.TakenAt) >= t.window:
-		t.earlier = t.nextEarlier
-		t.nextEarlier = snap
+	case t.nextWindowStart == nil:
+		t.nextWindowStart = snap
+	case snap.TakenAt.Sub(t.nextWindowStart.TakenAt) >= t.window:
+		t.windowStart = t.nextWindowStart
+		t.nextWindowStart = snap
 	}
-	snap.MeasureTraffic(t.earlier, t.samples)
+	snap.MeasureTraffic(t.windowStart, t.samples)
 	return snap, nil
 }
 

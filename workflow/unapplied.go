@@ -51,7 +51,8 @@ func readSkipped(ctx context.Context, h *git.History, j *journal.Journal, base m
 			"Nothing was applied. The next job applies the merged changes."))
 	})
 	// An unreviewed commit can be very slow to evaluate. So limit the work, relative to what the base and the head cost.
-	const workFactor, extraWork = 30, 10
+	const workFactor = 30
+	const extraWork = 10 // In the unit of Cache.Work, which takes a few seconds.
 	workForBaseAndHead := h.Cache.Work()
 	limit := workFactor*workForBaseAndHead + extraWork
 	canContinue := func() bool { return reading.Err() == nil && h.Cache.Work() < limit }
@@ -70,11 +71,11 @@ func (ws *workspace) assessOpenChanges(
 ) ([]merge.Open, error) {
 	if len(cursor.Open) == 0 {
 		// Only later commits can have open changes now. A checkout at the last applied commit has none.
-		checkout, err := ws.checkoutIfNotAt(ctx, cursor.Commit)
+		atOtherCommit, err := ws.checkoutIfNotAt(ctx, cursor.Commit)
 		if err != nil {
 			return nil, err
 		}
-		if checkout == nil {
+		if atOtherCommit == nil {
 			return nil, nil
 		}
 	}
@@ -87,8 +88,11 @@ func (ws *workspace) assessOpenChanges(
 	}
 	defer checkout.Close()
 	merged, err := checkout.MergedSince(ctx, cursor.Commit, checkout.Dir)
-	if err != nil || len(merged)+len(cursor.Open) == 0 {
+	if err != nil {
 		return nil, err
+	}
+	if len(merged) == 0 && len(cursor.Open) == 0 {
+		return nil, nil
 	}
 	h, err := checkout.ReadHead(ctx, ws.Options.Dir, ws.Options.Config)
 	if err != nil {
@@ -99,7 +103,7 @@ func (ws *workspace) assessOpenChanges(
 	}
 	m := merge.Merge{Head: h.Latest, Cursor: cursor, Read: readerOf(ctx, h), Live: new(*seen.snapshot), Now: time.Now()}
 	m.Base, err = merge.ReadBase(nil, cursor.Applied(), m.Read)
-	if len(m.Base) == 0 {
+	if len(m.Base) == 0 { // The base is also empty after an error.
 		return nil, cmp.Or(err, fmt.Errorf("the configuration of commit %.12s cannot be read", cursor.Commit))
 	}
 	if seen.client != nil {
@@ -152,7 +156,8 @@ const (
 	warnIfBehind
 )
 
-// failOnlyIfAutoApproved lets a warning suffice if a person reads it before confirming the plan.
+// failOnlyIfAutoApproved returns failIfBehind for -auto-approve. Otherwise a person reads the warning before
+// confirming the plan, so it returns warnIfBehind.
 func (r *applyRun) failOnlyIfAutoApproved() ifBehind {
 	if r.request.AutoApprove {
 		return failIfBehind
@@ -171,34 +176,23 @@ func (r *applyRun) checkCheckout(ctx context.Context, reaction ifBehind) error {
 	}
 	cursor := r.ws.cursorIn(ctx, r.ws.Journal.LastRead())
 	if cursor.Commit == r.checkedCommit {
-		return nil
+		return nil // An earlier call has checked this commit. If it only warned, the run can continue.
 	}
 	r.checkedCommit = cursor.Commit
-	// From here on, err means that the checkout lacks the commit, or that git cannot tell.
-	checkout, err := r.ws.checkoutIfNotAt(ctx, cursor.Commit)
+	checkout, problem := r.ws.checkoutIfNotAt(ctx, cursor.Commit)
 	if checkout != nil {
-		err = checkout.CheckAncestor(ctx, cursor.Commit)
+		problem = checkout.CheckAncestor(ctx, cursor.Commit)
 	}
-	if err == nil {
+	if problem == nil {
 		return nil
 	}
-	commit := phrase.Safe(fmt.Sprintf("%.12s", cursor.Commit))
-	d := warning("checkout_behind", "This checkout lacks commit "+commit+", which was applied last",
-		"The plan can undo merged changes, such as a revocation. To update the checkout: git pull")
 	isBroker := func(target string) bool { return plans.Address(target).IsBroker() }
 	onlyBrokers := len(r.Plan.Targets) > 0 && lists.All(r.Plan.Targets, isBroker)
 	isShallow := false
 	if checkout != nil {
 		isShallow, _ = checkout.IsShallow(ctx) // If git fails, the checkout gets no exception.
 	}
-	switch {
-	case isShallow:
-		d.Summary = "This shallow clone may lack commit " + commit + ", which was applied last"
-		d.Detail += " --unshallow" // The detail ends in "git pull".
-	case !errors.Is(err, merge.ErrUnusableCommit): // git has failed.
-		d.Summary = "Cannot check whether this checkout has commit " + commit + ", which was applied last"
-		d.Detail = "The plan can undo merged changes, such as a revocation. The cause: " + err.Error()
-	}
+	d := behindWarning(cursor.Commit, problem, isShallow)
 	if reaction == warnIfBehind || isShallow || onlyBrokers {
 		r.ws.show(d)
 		return nil
@@ -208,4 +202,20 @@ func (r *applyRun) checkCheckout(ctx context.Context, reaction ifBehind) error {
 		again += " without -auto-approve"
 	}
 	return diag.Fail(d.Summary, "Nothing was applied. %s\nTo apply these files anyway, %s.", d.Detail, again)
+}
+
+// behindWarning returns the warning that a checkout may lack the last applied commit. The argument problem is either a
+// merge.ErrUnusableCommit, which means that the commit is missing, or a failure of git.
+func behindWarning(applied string, problem error, isShallow bool) diag.Diagnostic {
+	const code = "checkout_behind"
+	const risk = "The plan can undo merged changes, such as a revocation."
+	commit := "commit " + phrase.Safe(fmt.Sprintf("%.12s", applied)) + ", which was applied last"
+	switch {
+	case isShallow:
+		return warning(code, "This shallow clone may lack "+commit, risk+" To update the checkout: git pull --unshallow")
+	case errors.Is(problem, merge.ErrUnusableCommit):
+		return warning(code, "This checkout lacks "+commit, risk+" To update the checkout: git pull")
+	default:
+		return warning(code, "Cannot check whether this checkout has "+commit, risk+" The cause: %s", problem.Error())
+	}
 }

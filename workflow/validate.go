@@ -55,6 +55,7 @@ func Validate(options Options) Validation {
 
 // check collects the problems of one load, or of one load per cluster in the order of v.Loaded.Clusters.
 func (v *Validation) check(loads []*config.Loaded) {
+	hasSeveralClusters := len(loads) > 1
 	var found diag.Set
 	// clustersOf maps the key of a diagnostic to the clusters that have it.
 	clustersOf := map[string][]string{}
@@ -66,7 +67,7 @@ func (v *Validation) check(loads []*config.Loaded) {
 		}
 		for _, d := range diags {
 			found.Add(d)
-			if len(loads) > 1 {
+			if hasSeveralClusters {
 				clustersOf[d.Key()] = append(clustersOf[d.Key()], v.Loaded.Clusters[i])
 			}
 		}
@@ -74,7 +75,7 @@ func (v *Validation) check(loads []*config.Loaded) {
 	v.Diagnostics = found.Sorted()
 	// A diagnostic names its clusters only if some clusters do not have it.
 	for i, d := range v.Diagnostics {
-		if clusters := clustersOf[d.Key()]; len(clusters) < len(loads) {
+		if clusters := clustersOf[d.Key()]; hasSeveralClusters && len(clusters) < len(loads) {
 			v.Diagnostics[i].Clusters = clusters
 		}
 	}
@@ -103,14 +104,15 @@ func topFolderOf(dir string) (top, team string) {
 	if info, err := os.Stat(dir); err != nil || !info.IsDir() {
 		return dir, ""
 	}
-	// Walk up from dir, and test whether each folder is TOP/teams/TEAM.
-	// top stays two levels above folder. It is built from dir, so that a relative dir gives a relative result.
+	// Walk up from dir, and test whether each folder is TOP/teams/TEAM. folder is absolute, so that its names can be
+	// read. top is two levels above folder, and is relative if dir is. For example, if dir is ".", folder can be
+	// "/repo/teams/shop", and top is then "../..".
 	top = filepath.Join(dir, "..", "..")
 	for folder != filepath.Dir(folder) {
 		team = filepath.Base(folder)
 		parent := filepath.Dir(folder)
-		isInTeamsFolder := filepath.Base(parent) == "teams" && files.HasConfiguration(top)
-		if isInTeamsFolder && !isIndependent(dir, top, team) {
+		isTeamFolder := filepath.Base(parent) == "teams" && files.HasConfiguration(top)
+		if isTeamFolder && !isIndependent(dir, top, team) {
 			return top, team
 		}
 		folder = parent

@@ -52,7 +52,7 @@ func newWorkspace(o Options) *workspace {
 		o.Reporter = silentReporter{}
 	}
 	ws := &workspace{Invocation: Invocation{Options: o, Loaded: config.Empty()}}
-	ws.Invocation.workspace = ws
+	ws.Invocation.workspace = ws // A copy of the Invocation can then see what the command has read so far.
 	return ws
 }
 
@@ -97,11 +97,11 @@ func (ws *workspace) connect(ctx context.Context) error {
 	return ws.dial(ctx)
 }
 
-// dial connects to the cluster of the loaded configuration, or to that of a rehearsal.
+// dial connects to the cluster of the loaded configuration, or to the sandbox in which apply rehearses a plan.
 func (ws *workspace) dial(ctx context.Context) (err error) {
-	asksForRehearsal := ws.Options.Sandbox != ""
+	wantsSandbox := ws.Options.Sandbox != ""
 	hasSandbox := ws.Options.Connect.Embedded // Only apply starts a sandbox, before it dials.
-	if asksForRehearsal && !hasSandbox {
+	if wantsSandbox && !hasSandbox {
 		return diag.Fail("Only apply can rehearse", "Leave out -sandbox. To read the same file, use -snapshot.")
 	}
 	if err := ws.checkLabel("snapshot", ws.rehearsedCluster); err != nil {
@@ -149,11 +149,16 @@ func (ws *workspace) readFullState(ctx context.Context) (*state.Snapshot, error)
 	if ws.Options.Snapshot == "" {
 		return ws.takeSnapshot(ctx)
 	}
-	// This call only refuses -traffic, which cannot be used with a snapshot file.
-	if _, err := ws.trafficMeter(measureOnRequest); err != nil {
+	if err := ws.checkTrafficFlag(); err != nil {
 		return nil, err
 	}
 	return ws.readState(ctx)
+}
+
+// checkTrafficFlag returns an error if -traffic is invalid, or asks to measure without a live cluster.
+func (ws *workspace) checkTrafficFlag() error {
+	_, err := ws.trafficMeter(measureOnRequest)
+	return err
 }
 
 // takeSnapshot connects, and reads the cluster with its ACLs, its offsets and its traffic.
@@ -183,8 +188,13 @@ func (ws *workspace) takeSnapshot(ctx context.Context) (*state.Snapshot, error) 
 	return ws.Loaded.Desired.Cluster.EffectiveSnapshot(snap), nil
 }
 
-// addMembersACLsAndValues adds the members of groups and the ACLs to a snapshot. If the cluster has a controller,
-// it also adds plain values such as quotas, and the topic overrides that a hosted cluster lets nobody remove.
+// addMembersACLsAndValues adds these parts to a snapshot:
+//   - the members of consumer groups
+//   - the ACLs
+//   - the broker defaults and the quotas (state.ValueKinds)
+//   - the topic configs that a hosted cluster refuses to reset
+//
+// The last two are left out if the cluster has no controller.
 func (ws *workspace) addMembersACLsAndValues(ctx context.Context, snap *state.Snapshot) error {
 	if err := ws.Client.AddMembers(ctx, snap); err != nil {
 		return err

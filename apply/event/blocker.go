@@ -26,7 +26,7 @@ type Blocker struct {
 	Remedies []diag.Remedy `json:"remedies,omitempty"`
 	// Seconds is how long the run has waited for the blocker.
 	Seconds float64 `json:"seconds"`
-	// Partitions is the number of tasks that wait for the blocker.
+	// Partitions counts the tasks that wait for the blocker. Despite the name, it counts tasks of every kind.
 	Partitions int `json:"partitions,omitempty"`
 
 	// Lasting is true if waiting will not help. The blocked tasks are then postponed at once.
@@ -35,7 +35,7 @@ type Blocker struct {
 	AwaitsMove bool `json:"-"`
 	// More lists further reasons why the same gate is closed.
 	More []*Blocker `json:"-"`
-	// Until is the time up to which a health problem keeps blocking moves, even if the problem has ended.
+	// Until is when a remembered blocker expires. For example, an outage still blocks moves for a while after it ends.
 	Until time.Time `json:"-"`
 }
 

@@ -24,14 +24,14 @@ const (
 	Elected          Kind = "elected"           // Preferred leaders were elected.
 	GateWaiting      Kind = "gate_waiting"      // Parts of the plan are waiting. See Event.Blockers.
 	GateOpen         Kind = "gate_open"         // No part of the plan is waiting any more.
-	Deferred         Kind = "deferred"          // A part has waited too long. It still starts if its gate opens.
+	Deferred         Kind = "deferred"          // A part is postponed after a long wait. It starts if its gate opens.
 	Failed           Kind = "failed"            // A part has failed. The other parts continue.
 	ThrottleSet      Kind = "throttle_set"      // Throttles were set, and the brokers show them.
 	ThrottleRestored Kind = "throttle_restored" // Throttles have their earlier values again.
 	ThrottleLeft     Kind = "throttle_left"     // Somebody else has changed a throttle, so ballast leaves it alone.
 	CordonLifted     Kind = "cordon_lifted"     // The cordon of a draining broker was lifted for a demotion.
 	CordonRestored   Kind = "cordon_restored"   // That cordon was set again.
-	MinISRHeld       Kind = "min_isr_held"      // A topic's min.insync.replicas was lowered for its copies.
+	MinISRHeld       Kind = "min_isr_held"      // A topic's min.insync.replicas was lowered to copy replicas.
 	MinISRRestored   Kind = "min_isr_restored"  // A topic's min.insync.replicas has its earlier value again.
 	Skipped          Kind = "skipped"           // Something was left out on purpose, such as a dead broker's throttle.
 	Retry            Kind = "retry"             // A read or a write has failed, and will be tried again if needed.

@@ -37,7 +37,7 @@ type Checkpoint struct {
 // last begin record added up to.
 type progress struct {
 	Begin    *Begin                 `json:"begin,omitempty"`
-	Complete bool                   `json:"complete,omitempty"` // The whole plan has ended. This is State.ended.
+	Complete bool                   `json:"complete,omitempty"` // The whole plan has ended. This is State.planEnded.
 	Holder   Holder                 `json:"holder"`             // This is the holder of the last run in the history.
 	Since    time.Time              `json:"since"`
 	Spent    time.Duration          `json:"spent_ns,omitempty"`
@@ -50,14 +50,16 @@ type progress struct {
 	Finished []finished             `json:"finished,omitempty"` // These moves and settings were removed recently.
 }
 
-// requestOutcome is an entry of State.Outcomes.
+// requestOutcome is an entry of State.Outcomes. Its JSON methods are in item.go.
 type requestOutcome struct {
 	Request
 	Outcome Outcome
 }
 
-// checkpoint returns a record that can replace all records so far. Do not use it between a write record
-// and its answer, because an answer refers to the record before it.
+// checkpoint returns a record that can replace all records so far.
+//
+// A write to Kafka has two records: the request, and then Kafka's answer. Do not take a checkpoint between the
+// two, because the answer refers to the record before it.
 func (s *State) checkpoint(cluster string) Record {
 	checkpoint := &Checkpoint{
 		Version:     Version,
@@ -89,7 +91,7 @@ func (s *State) checkpoint(cluster string) Record {
 func (s *State) progress() *progress {
 	p := &progress{
 		Begin:    s.Begin,
-		Complete: s.ended,
+		Complete: s.planEnded,
 		Holder:   s.history.holder,
 		Since:    s.since,
 		Spent:    s.Spent,
@@ -102,7 +104,7 @@ func (s *State) progress() *progress {
 			p.Restored = append(p.Restored, setting.Key)
 		}
 	}
-	if s.ended {
+	if s.planEnded {
 		if s.Begin != nil {
 			p.Begin = &Begin{Outline: s.Begin.Outline, Unknown: s.Begin.Unknown}
 		}
@@ -143,7 +145,7 @@ func (s *State) restore(c *Checkpoint) {
 
 func (s *State) restoreProgress(p *progress) {
 	s.Begin = p.Begin
-	s.ended = p.Complete
+	s.planEnded = p.Complete
 	s.since = p.Since
 	s.Spent = p.Spent
 	s.Note = p.Note
@@ -151,7 +153,8 @@ func (s *State) restoreProgress(p *progress) {
 	s.finished = p.Finished
 	s.history.holder = p.Holder
 	hasUnfinishedPlan := p.Begin != nil && !p.Complete
-	if hasUnfinishedPlan && len(s.history.runs) > 0 { // While history.plan is set, history.runs must not be empty.
+	// While history.plan is set, the history adds new records to its last run. So there must be a run.
+	if hasUnfinishedPlan && len(s.history.runs) > 0 {
 		s.history.plan = p.Begin.Outline
 	}
 	for _, partition := range p.Ended {

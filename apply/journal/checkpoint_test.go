@@ -118,7 +118,7 @@ func drawRecords(t *rapid.T) []Record {
 		nil, // the run was killed
 		{{Kind: KindAnswer, Answer: &Answer{}}},
 		{{Kind: KindAnswer, Answer: &Answer{Refused: no}}},
-		{{Kind: KindAnswer, Answer: &Answer{Unknown: no}}},
+		{{Kind: KindAnswer, Answer: &Answer{Unanswered: no}}},
 	}).Draw(t, "answer")...)
 }
 
@@ -295,7 +295,7 @@ func TestASettingCountsAsRestoredOnlyOnceKafkaHasAcceptedItsRestore(t *testing.T
 	}{
 		"accepted":   {restore, Answer{}, true},
 		"refused":    {restore, Answer{Refused: map[int]string{0: "no"}}, false},
-		"unanswered": {restore, Answer{Unknown: map[int]string{0: "timeout"}}, false},
+		"unanswered": {restore, Answer{Unanswered: map[int]string{0: "timeout"}}, false},
 		"set again":  {set, Answer{}, false},
 	} {
 		s := stateAfter(set, c.write, Record{Kind: KindAnswer, Answer: &c.answer})

@@ -75,7 +75,8 @@ func verifiedBody(line []byte) ([]byte, error) {
 	}
 	body := append([]byte("{"), line[headerBytes:]...)
 	if !bytes.HasPrefix(line, header(body)) {
-		return nil, fmt.Errorf("its checksum is wrong, not %08x: it was edited or damaged", crc32.ChecksumIEEE(body))
+		correctSum := crc32.ChecksumIEEE(body)
+		return nil, fmt.Errorf("its checksum is wrong, not %08x: it was edited or damaged", correctSum)
 	}
 	return body, nil
 }
@@ -98,7 +99,8 @@ func Decode(line []byte) (Record, error) {
 // another kind has such content.
 func (r *Record) checkContent() error {
 	hasContent := map[Kind]bool{KindBegin: r.Begin != nil, KindWrite: r.Write != nil, KindAnswer: r.Answer != nil}
-	if has, kindNeedsContent := hasContent[r.Kind]; kindNeedsContent && !has {
+	needsContent := r.Kind == KindBegin || r.Kind == KindWrite || r.Kind == KindAnswer
+	if needsContent && !hasContent[r.Kind] {
 		return fmt.Errorf("it is a %s record without its content", r.Kind)
 	}
 	for kind, has := range hasContent {

@@ -26,8 +26,8 @@ type Cursor struct {
 
 	// Commit is the last applied commit. Each of its changes is either in the cluster or in Open.
 	Commit string `json:"commit"`
-	// Behind is set if parts of the configuration have errors in Commit. These parts were last applied from older
-	// commits, which Behind lists, latest first.
+	// Behind lists older commits, latest first. Parts of the configuration that have errors in Commit were last
+	// applied from these commits. It is empty if there are no such parts.
 	Behind []state.AppliedCommit `json:"behind,omitempty"`
 	// Earlier lists the last few values of Commit, latest first. After a force push, they help to suggest
 	// a commit for -since.
@@ -88,7 +88,8 @@ type OpenChange struct {
 
 	// TopicID is set for a deletion. The change deletes the topic only if it still has this id.
 	TopicID string `json:"topic_id,omitempty"`
-	// Closed is set for a change of the replication factor. It lists the partitions that are done.
+	// Closed is set for a change of the replication factor. It lists the partitions that no run writes for this
+	// change: those that are done, are pinned, or conflict.
 	Closed []int32 `json:"closed,omitempty"`
 	// Copied is set for a rebalance. It is the total size in bytes of the copies that were started.
 	Copied int64 `json:"copied,omitempty"`
@@ -223,13 +224,17 @@ func changeBetween(before, after Cursor) *cursorChange {
 	change.To.Open = newOrModified
 	change.To.Unknown = before.Unknown
 
-	// If the cursors are equal, change.To is the old cursor without its open changes.
-	beforeWithoutOpen := before
-	beforeWithoutOpen.Open = nil
-	if len(change.Closed) == 0 && reflect.DeepEqual(change.To, beforeWithoutOpen) {
+	hasSameOpenChanges := len(change.Closed) == 0 && len(newOrModified) == 0
+	if hasSameOpenChanges && equalExceptOpen(before, change.To) {
 		return nil
 	}
 	return change
+}
+
+// equalExceptOpen reports whether two cursors are equal in all fields but Open.
+func equalExceptOpen(a, b Cursor) bool {
+	a.Open, b.Open = nil, nil
+	return reflect.DeepEqual(a, b)
 }
 
 // addCursors updates the cursors with a record. If the record shows that the last request of a pending change has
@@ -313,8 +318,10 @@ func (k *OpenChange) countCopies(sent map[Request]bool) {
 // noteSent updates k.Sent: it adds the awaited requests that are being sent, and removes the requests that are over.
 //
 // The list helps a later run to avoid undoing a change by hand. For example, a run sends a request to change a value
-// from 1 to 2, and is killed. The next run finds 1. The request may have failed, or it may have succeeded before
-// somebody set the value back. This doubt needs a known old value, so nothing is added if k.Expected is empty.
+// from 1 to 2, and is killed. The next run finds 1. The request may have failed, or somebody may have set the value
+// back. So that run repeats the request only if it is recent, and otherwise reports a conflict.
+//
+// If k.Expected is empty, no old value is known that a later run could find again, so nothing is added.
 func (k *OpenChange) noteSent(sent, over map[Request]bool, at time.Time) {
 	k.Sent = slices.DeleteFunc(slices.Clone(k.Sent), func(s Sent) bool {
 		return over[s.Request] || sent[s.Request] // A request that is sent again is added below, with the new time.

@@ -16,7 +16,7 @@ func TestOnlyAnAnswerEndsARequestForAKey(t *testing.T) {
 	}{
 		"accepted":   {Answer{}, 0, 0},
 		"refused":    {Answer{Refused: map[int]string{0: "no"}}, 1, 0},
-		"unanswered": {Answer{Unknown: map[int]string{0: "timeout"}}, 1, 1},
+		"unanswered": {Answer{Unanswered: map[int]string{0: "timeout"}}, 1, 1},
 	} {
 		key := OpenChange{Expected: []plans.OwnValue{"1"}, Awaits: []Request{request}}
 		s := &State{Begin: &Begin{Outline: &Outline{Digest: "d"}}, cursors: map[string]Cursor{"prod": {Plan: "d", Open: []OpenChange{key}}}}

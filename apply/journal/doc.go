@@ -1,6 +1,7 @@
 // Package journal records what the next run needs to know and the cluster does not show. That is the
 // plan, each write with its answer, the moves in progress, the earlier values of temporary settings,
-// and the last applied commit with its open changes. A lock keeps other runs out.
+// the last applied git commit, and the merged changes that are still open (not yet applied). A lock
+// keeps other runs out.
 //
 // A journal consists of a checkpoint and the records after it. It is stored in a Log, which is a local
 // file or a topic of the cluster. Read record.go and state.go first.

@@ -61,7 +61,8 @@ func (f *file) Name() string { return f.path }
 
 func (f *file) Topic() string { return "" }
 
-// Session returns 0, because the operating system releases a file lock as soon as its holder dies.
+// Session returns how long the lock outlives a holder that has died. The operating system releases a file lock
+// at once.
 func (f *file) Session() time.Duration { return 0 }
 
 // checkPaths returns an error if the journal's directory or one of its files is a link, a pipe or a

@@ -12,8 +12,9 @@ import (
 	"github.com/gofrs/flock"
 )
 
-// This file has the lock of a journal in a local file. There are two file locks. The running command holds file.lock.
-// A command that asks it to stop holds file.request.
+// This file has the lock of a journal in a local file. The type file has two file locks:
+//   - The running command holds the one in the field lock.
+//   - A command that asks the running command to stop holds the one in the field request.
 
 // namedLock is a file lock that shows who holds it.
 type namedLock struct {
@@ -46,8 +47,8 @@ func (l namedLock) take(holder []byte) error {
 	return nil
 }
 
-// holder returns who holds the lock. To find out, it must take a shared lock for an instant, and a run that starts at
-// that moment would be refused. So it does that only if the last holder may still be running.
+// holder returns who holds the lock. It probes the lock by taking a shared lock for an instant. A run that starts
+// during the probe is refused, so holder probes only if the last holder may still be running.
 func (l namedLock) holder() (holder []byte, held bool, err error) {
 	holder, _ = os.ReadFile(l.holderPath)
 	last := holderOf(holder)
@@ -100,7 +101,7 @@ func (f *file) Lock(_ context.Context, holder []byte) (err error) {
 
 func (f *file) Preempt(ctx context.Context, holder []byte) error {
 	err := f.Lock(ctx, holder)
-	isHeldByAnother := errors.As(err, new(heldBy))
+	_, isHeldByAnother := errors.AsType[heldBy](err)
 	if !isHeldByAnother {
 		// Lock has succeeded, or has failed for another reason. Either way, nobody needs to stop.
 		return errors.Join(err, f.withdrawRequest())

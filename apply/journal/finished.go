@@ -41,7 +41,8 @@ func (s *State) noteFinished(r Record) {
 	case r.Kind == KindWrite && r.Write.Op == opReassign:
 		f.Moves = s.movesReplacedBy(r.Write)
 	case r.Kind == KindAnswer && s.Last.Write != nil:
-		f.Moves = s.movesRetargetedBy(s.Last.Write)
+		answered := s.Last.Write
+		f.Moves = s.movesRetargetedBy(answered)
 	case r.Kind == KindWrite && r.Write.Op == OpSet:
 		f.Settings = s.valuesDroppedBy(r.Write)
 	case r.Kind == KindReleased:
@@ -66,8 +67,8 @@ func (s *State) movesReplacedBy(w *Write) (replaced []plans.Move) {
 	return replaced
 }
 
-// movesRetargetedBy returns the moves to which a write has given a new target, each with its earlier target. Call it
-// for the write's answer: the earlier target can stay in effect until then, long after the write was recorded.
+// movesRetargetedBy returns the moves to which a write has given a new target, each with its earlier target.
+// Call it when the write is answered. Until then, the cluster can still show the earlier target.
 func (s *State) movesRetargetedBy(w *Write) (earlier []plans.Move) {
 	for _, r := range w.Retargets {
 		move := s.Moves[r.TopicPartition]
@@ -83,8 +84,9 @@ func (s *State) movesRetargetedBy(w *Write) (earlier []plans.Move) {
 func (s *State) valuesDroppedBy(w *Write) (dropped []temporary.Setting) {
 	for _, next := range w.Settings {
 		earlier := s.Settings[next.Key]
-		earlier.Ours = lists.Filter(earlier.Ours, func(value string) bool { return !next.IsOurs(&value) })
-		if len(earlier.Ours) > 0 {
+		isDropped := func(value string) bool { return !next.IsOurs(&value) }
+		if droppedValues := lists.Filter(earlier.Ours, isDropped); len(droppedValues) > 0 {
+			earlier.Ours = droppedValues
 			dropped = append(dropped, earlier)
 		}
 	}

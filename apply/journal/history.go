@@ -1,7 +1,6 @@
 package journal
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -117,10 +116,9 @@ func (h *history) add(r Record) {
 		return
 	}
 	ends := r.Kind == KindStop || r.Kind == KindEnd
-	// A cancel, or an apply that finds nothing left to do, writes only an end record. Such a run gets its own
-	// entry. It is recognized by a lock holder that differs from that of the last run.
-	endsWithoutStart := ends && r.Holder != nil && !r.Holder.isSame(h.holder)
-	if h.startsRun(r) || endsWithoutStart {
+	// A cancel, or an apply that finds nothing left to do, writes only an end record. Such a run needs an entry too.
+	isFromNewRun := r.Holder != nil && !r.Holder.isSame(h.holder)
+	if h.startsRun(r) || (ends && isFromNewRun) {
 		h.start(r)
 	}
 	if ends {
@@ -131,15 +129,18 @@ func (h *history) add(r Record) {
 // startsRun reports whether a record is a begin or resume record that gets a new entry.
 func (h *history) startsRun(r Record) bool {
 	if r.Kind == KindBegin && r.Begin.Waiting {
-		// This record only makes a suspended plan resumable again, so it usually gets no entry. An empty history is the
-		// exception, because the methods end and History need a last run while h.plan is set.
+		// No run starts: a suspended plan only waits for -resume again. But h.runs must not be empty while h.plan
+		// is set, because h.end and Journal.History use the last run.
 		return len(h.runs) == 0
 	}
 	return r.Kind == KindBegin || r.Kind == KindResume
 }
 
 func (h *history) start(r Record) {
-	h.holder = *cmp.Or(r.Holder, &Holder{})
+	h.holder = Holder{}
+	if r.Holder != nil {
+		h.holder = *r.Holder
+	}
 	run := Run{
 		Started: r.At,
 		Command: h.holder.Command,
@@ -190,7 +191,8 @@ func (j *Journal) History(ctx context.Context) ([]Run, error) {
 	}
 	var runs []Run
 	for _, entry := range slices.Backward(s.history.runs) {
-		entry.Plan.text = nil // Drop unknown fields, which the report's JSON schema does not have.
+		// Make MarshalJSON encode only the known fields, because the report's JSON schema has no others.
+		entry.Plan.text = nil
 		runs = append(runs, entry.Run)
 	}
 	// The newest run also looks aborted while it is still running. Only the lock tells the difference.

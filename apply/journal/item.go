@@ -78,17 +78,19 @@ func (s storedItem) item(op Op) Item {
 		return Item{Address: s.Address, Partition: s.Number}
 	case Op(plans.MoveLogDir):
 		return Item{Address: s.Address, Broker: state.BrokerID(s.Number), Replica: s.Replica}
-	default: // Replica is kept, because a newer version may use it for a new kind of step.
+	default:
+		// The item is a whole step. Keep Replica too, because a newer ballast may set it for a new kind of step.
 		return Item{Address: s.Address, Step: int(s.Number), Replica: s.Replica}
 	}
 }
 
-// storedRequest is the stored form of Request. It also serves Sent, Copy and requestOutcome, which each add one field.
-// These fields are pointers into the caller's value. With storedRequest{At: &sent.At}, encode reads sent.At, and decode
-// fills it.
+// storedRequest is the stored form of Request, Sent, Copy and requestOutcome.
 type storedRequest struct {
 	Op Op `json:"op"`
 	storedItem
+
+	// Sent, Copy and requestOutcome each have one field more than Request. The caller passes a pointer to that
+	// field, as in storedRequest{At: &sent.At}. Then encode reads sent.At, and decode writes to sent.At.
 	At      *time.Time `json:"at,omitempty"`
 	Bytes   *int64     `json:"bytes,omitempty"`
 	Outcome *Outcome   `json:"outcome,omitempty"`
@@ -100,7 +102,7 @@ func (s storedRequest) encode(r Request) ([]byte, error) {
 }
 
 func (s storedRequest) decode(text []byte, r *Request) error {
-	err := unmarshal(text, &s)
+	err := unmarshal(text, &s) // This writes through the pointer that the caller has set: At, Bytes or Outcome.
 	*r = Request{s.Op, s.item(s.Op)}
 	return err
 }

@@ -52,9 +52,11 @@ type Log interface {
 // Journal reads and writes the records of a Log, and maintains the State that they add up to. It is not
 // safe for concurrent use.
 type Journal struct {
-	// KnowsOwnMoves means that a move or a throttle which is not in this journal belongs to another tool. Open sets it.
-	// It must be false for a local journal that is used in place of the configured topic, as during an outage, because
-	// that topic can have more of ballast's moves. Only messages depend on it: ballast treats such a move the same way.
+	// KnowsOwnMoves is true if this journal has all of ballast's moves and throttles. Messages can then say that
+	// another tool has started any other move. The field affects only messages.
+	//
+	// Open sets it to true. The caller must set it to false if a local file stands in for the configured journal topic,
+	// as during an outage.
 	KnowsOwnMoves bool
 
 	log     Log
@@ -159,7 +161,8 @@ func (j *Journal) HeldBy(ctx context.Context) (*Holder, error) {
 func (j *Journal) WasHeldByAnother() bool { return j.heldByAnother }
 
 // Read reads the log, and returns the state that its records add up to. It needs no lock. Every call
-// returns the same pointer, and later reads and writes update the state in place.
+// returns the same pointer, and later reads and writes update the state in place. Read also applies the limits
+// from LimitRestores to the state.
 //
 // With an error, Read returns a separate, empty state. The error is a *DamagedError if a record is
 // invalid.
@@ -182,7 +185,7 @@ func (j *Journal) Read(ctx context.Context) (*State, error) {
 		j.version = version
 		j.records = records
 	}
-	j.limitRestores(ctx, j.state.Settings)
+	j.capRestoredMinISRs(ctx, j.state.Settings)
 	j.isUpToDate = true
 	return j.state, nil
 }
@@ -219,9 +222,9 @@ func (j *Journal) replay(texts [][]byte) (s *State, version int, err error) {
 		if line == 1 {
 			version = r.Checkpoint.Version
 		}
-		// A newer version can have settings that this one does not know. The check after the loop makes
-		// sure that none of them is still set.
-		if version <= Version {
+		// This ballast cannot validate the settings of a newer one. It never restores them either: if any is still
+		// set, s.Outstanding() is true, and the journal is rejected below.
+		if isKnownVersion := version <= Version; isKnownVersion {
 			if err := checkSettings(r); err != nil {
 				return nil, 0, j.damagedAt(line, err)
 			}
@@ -338,7 +341,7 @@ func (j *Journal) checkpoint(ctx context.Context, force bool) error {
 	if err != nil {
 		return err
 	}
-	// To save a third of the log, a checkpoint must save half of its own size. So 200 kB must replace 300 kB or more.
+	// For example, a checkpoint of 200 kB must save 100 kB. That is a third of the 300 kB that it then replaces.
 	neededSaving := max(len(text)/2, minSaving)
 	j.nextCheckpointBytes = len(text) + neededSaving
 	if !force && j.records.bytes < j.nextCheckpointBytes {

@@ -23,11 +23,12 @@ func (s *State) addLogDirs(r Record) {
 			}
 		}
 	}
-	for _, move := range r.LogDirMoves { // Only ended and lost records have this field.
+	endedOrLost := r.LogDirMoves // Only the records of ended and lost moves have this field.
+	for _, move := range endedOrLost {
 		delete(s.LogDirMoves, move.Request())
 		if r.Kind == KindLost {
 			// Forget the request, so that -resume sends it again.
-			delete(s.Outcomes, Request{Op(plans.MoveLogDir), LogDirItem(&move)})
+			delete(s.Outcomes, Request{Op: Op(plans.MoveLogDir), Item: LogDirItem(&move)})
 		}
 	}
 	maps.Copy(s.Cordons, r.Cordons)

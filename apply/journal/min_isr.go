@@ -17,14 +17,15 @@ type DeclaredMinISR func(topic string) (override *string, isDeclared bool)
 type InheritedMinISR func(ctx context.Context) (state.ConfigValue, bool)
 
 // LimitRestores caps the value to which a temporarily lowered min ISR is restored. After this call, Read
-// replaces a recorded earlier value with the declared one, if the declared one is lower. Without the cap, anybody
-// who can write to the journal could make ballast raise a min ISR and stop a topic's producers.
+// limits each recorded earlier value to what the configuration declares. Without the cap, anybody who can write
+// to the journal could make ballast raise a min ISR and stop a topic's producers.
 func (j *Journal) LimitRestores(declared DeclaredMinISR, inherited InheritedMinISR) {
 	j.declaredMinISR = declared
 	j.inheritedMinISR = inherited
 }
 
-func (j *Journal) limitRestores(ctx context.Context, settings map[temporary.Key]temporary.Setting) {
+// capRestoredMinISRs applies the cap of LimitRestores to the given records, in place.
+func (j *Journal) capRestoredMinISRs(ctx context.Context, settings map[temporary.Key]temporary.Setting) {
 	if j.declaredMinISR == nil {
 		return
 	}
@@ -37,8 +38,8 @@ func (j *Journal) limitRestores(ctx context.Context, settings map[temporary.Key]
 		case !isDeclared: // There is no limit.
 		case override == nil:
 			settings[key] = j.limitedToInherited(ctx, s)
-		case !j.restoresLessThan(ctx, s, *override):
-			s.Prior, s.Inherited = override, nil
+		case j.mustRestoreDeclared(ctx, s, *override):
+			s.Prior, s.Inherited = override, nil // The restore now sets the declared value.
 			settings[key] = s
 		}
 	}
@@ -56,18 +57,19 @@ func (j *Journal) limitedToInherited(ctx context.Context, s temporary.Setting) t
 	return s
 }
 
-// restoresLessThan reports whether a restore is known to leave the min ISR below the topic's declared override. That
-// is normal for a run that stops before it has set the declared value.
-func (j *Journal) restoresLessThan(ctx context.Context, s temporary.Setting, declared string) bool {
+// mustRestoreDeclared reports whether a restore must set the topic's declared min ISR instead of the recorded one.
+// A recorded value below the declared one can stay, because a run can stop before it has set the declared value.
+func (j *Journal) mustRestoreDeclared(ctx context.Context, s temporary.Setting, declared string) bool {
 	if s.Prior != nil {
-		return number(*s.Prior) < number(declared)
+		return number(*s.Prior) >= number(declared)
 	}
-	// Without a prior value, the restore removes the override.
-	if wouldRemoveDeclared := s.IsOurs(&declared); wouldRemoveDeclared {
-		return false
+	// Without a prior value, the restore removes the override, and the topic inherits its min ISR.
+	temporaryEqualsDeclared := s.IsOurs(&declared)
+	if temporaryEqualsDeclared {
+		return true // The configuration asks for this override, so the restore must not remove it.
 	}
 	inherited, known := j.inheritedMinISR(ctx) // Ask the cluster, because s.Inherited can be forged too.
-	return known && number(inherited.Value) < number(declared)
+	return !known || number(inherited.Value) >= number(declared)
 }
 
 // number parses the value of a min ISR that Setting.Validate has accepted.

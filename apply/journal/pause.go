@@ -8,7 +8,7 @@ import (
 )
 
 // Pause is the record of `ballast pause`. While it is in effect, no run starts a copy or balances. `ballast unpause`
-// records the zero Pause, which counts as expired even if clocks differ.
+// records the zero Pause. Its Until is in the past on every machine, even on one whose clock is behind.
 type Pause struct {
 	User  string    `json:"user,omitempty"`
 	Host  string    `json:"host,omitempty"`

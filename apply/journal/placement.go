@@ -27,7 +27,8 @@ type Placement struct {
 // absolute time difference, because At can come from a machine whose clock is ahead.
 func (p Placement) IsRecent(now time.Time) bool { return now.Sub(p.At).Abs() < state.LagTimeout }
 
-// addPlacements updates Placements with the next record.
+// addPlacements updates Placements with the next record, and drops the placements that are no longer recent.
+// s.Last must still be the record before r.
 func (s *State) addPlacements(r Record) {
 	switch {
 	case r.Kind == KindWrite && r.Write.Op == opReassign:
@@ -41,7 +42,7 @@ func (s *State) addPlacements(r Record) {
 		}
 	case r.Kind == KindAnswer && s.Last.Write != nil:
 		s.answerPlacements(s.Last.Write, r)
-	case r.Kind == KindEnded, r.Arrived: // In both cases, the partitions have reached the targets of their moves.
+	case r.Kind == KindEnded || r.Arrived: // In both cases, the partitions have reached the targets of their moves.
 		for _, move := range r.Moves {
 			s.place(move, move.After, r.At)
 		}

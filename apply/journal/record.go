@@ -25,7 +25,7 @@ const (
 	KindLost       Kind = "lost"       // Moves of ballast are over, but did not end as planned.
 	KindReleased   Kind = "released"   // Temporary settings were restored, or somebody else has changed them.
 	KindCordons    Kind = "cordons"    // A drain is about to add log dirs to an existing cordoned.log.dirs.
-	KindLifted     Kind = "lifted"     // Cordons are about to be lifted, or were restored.
+	KindLifted     Kind = "lifted"     // The set of lifted cordons that ballast must restore changes.
 	KindCursor     Kind = "cursor"     // A Cursor has changed, for example its last applied commit.
 	KindPace       Kind = "pace"       // The speed of the copies is recorded for `ballast status`.
 	KindPause      Kind = "pause"      // A pause begins, or is lifted.
@@ -60,8 +60,8 @@ type Record struct {
 	// Moves and LogDirMoves are set in records of KindEnded and KindLost.
 	Moves       []plans.Move       `json:"moves,omitempty"`
 	LogDirMoves []plans.LogDirMove `json:"log_dir_moves,omitempty"`
-	// Arrived is set in a record of KindLost if its moves have reached their targets, although that completed no task
-	// of the plan.
+	// Arrived is set in a record of KindLost if the partitions have reached the targets of the moves. Such moves
+	// count as lost because they completed no task of the plan.
 	Arrived bool `json:"arrived,omitempty"`
 	// Note says why the run has stopped (KindStop), or why it is incomplete (KindEnd).
 	Note string `json:"note,omitempty"`
@@ -69,6 +69,7 @@ type Record struct {
 	Cancelled bool `json:"cancelled,omitempty"`
 
 	// Unknown holds the fields of newer versions. The next checkpoint keeps the last value of each.
+	// The option "embed" is for the JSON package that codec.go uses.
 	Unknown UnknownFields `json:",embed"`
 }
 
@@ -83,15 +84,15 @@ type Begin struct {
 	Baseline Baseline `json:"baseline"`
 	// Suspended lists the unfinished plans that wait for this one to end, oldest first.
 	Suspended []Suspended `json:"suspended,omitempty"`
-	// Waiting is true if the record does not start a run. It only makes a suspended plan the current one
-	// again, for a later -resume.
+	// Waiting is true if a suspended plan becomes the current plan again. No run starts: the plan waits for
+	// a later -resume.
 	Waiting bool `json:"waiting,omitempty"`
 
 	Unknown UnknownFields `json:",embed"`
 }
 
 // Baseline lists the brokers and partitions that were already unhealthy before the plan's first write.
-// Gates do not wait for them to recover.
+// The health checks of apply do not wait for them to recover.
 type Baseline struct {
 	Dead        []state.BrokerID       `json:"dead,omitempty"`
 	Offline     []state.TopicPartition `json:"offline,omitempty"` // These partitions had no leader.
@@ -117,7 +118,7 @@ const (
 type Write struct {
 	Op Op `json:"op"`
 	// Items names the tasks that the request is for, if Op is a kind of step.
-	Items []Item `json:"-"` // See storedWrite.
+	Items []Item `json:"-"` // Write.MarshalJSON stores them in another form.
 	// Moves is set if Op is reassign, demote, cancel or reorder.
 	Moves []plans.Move `json:"moves,omitempty"`
 	// Retargets is set for those moves of a reassign that replace a running move without a cancel.
@@ -134,9 +135,9 @@ type Write struct {
 // Answer is the content of an answer record. Its maps hold error messages, by the index of the item in the
 // write. An item that is in neither map was accepted.
 type Answer struct {
-	Write   int64          `json:"write"`             // This is the Seq of the write record.
-	Refused map[int]string `json:"refused,omitempty"` // These items were not carried out.
-	Unknown map[int]string `json:"unknown,omitempty"` // These items got no answer, and may have been carried out.
+	Write      int64          `json:"write"`             // This is the Seq of the write record.
+	Refused    map[int]string `json:"refused,omitempty"` // These items were not carried out.
+	Unanswered map[int]string `json:"unknown,omitempty"` // These items may have been carried out.
 }
 
 // Holder identifies the run that holds the lock: who started it, where and when.

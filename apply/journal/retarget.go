@@ -10,8 +10,8 @@ import (
 
 // Retarget has the extra data for a move that replaces a running move without a cancel. See plans.Retarget.
 //
-// Kafka can no longer cancel the copies of the earlier move. If one of them would fill a disk, a run can only warn.
-// If the run cancels the new move, the partition keeps the earlier copies as extra, unthrottled replicas.
+// After a retarget, Kafka no longer lists the earlier move's new replicas in Adding, so a cancel does not remove them.
+// They would stay as extra, unthrottled replicas. If one of them would fill a disk, a run can therefore only warn.
 type Retarget struct {
 	state.TopicPartition
 	// Copies lists the new replicas of the earlier move.
@@ -46,8 +46,10 @@ func (s *State) MoveOf(tp state.TopicPartition, p *state.Partition) plans.Move {
 }
 
 // InheritedCopies returns, for each retargeted partition, the brokers that the earlier move has added and that Kafka no
-// longer lists in Adding. Kafka can end the new move before these replicas are in sync. After the end of the new move,
-// the result has only the brokers that are still catching up.
+// longer lists in Adding.
+//
+// For example, the move [1 2] -> [1 3] is retargeted to [3 4], and Adding lists only 4. The result has broker 3 while
+// the partition is moving. Afterwards, it has broker 3 only as long as that replica is still catching up.
 func (s *State) InheritedCopies(live *state.Snapshot) map[state.TopicPartition][]state.BrokerID {
 	inherited := map[state.TopicPartition][]state.BrokerID{}
 	for tp, r := range s.Retargets {

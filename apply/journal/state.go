@@ -23,14 +23,15 @@ type State struct {
 	LogDirMoves map[state.AlterLogDir]plans.LogDirMove
 	// Retargets has an entry for each of Moves that was submitted during an earlier move.
 	Retargets map[state.TopicPartition]Retarget
-	// Placements holds the replicas that ballast has given to partitions within state.LagTimeout of the last record.
+	// Placements holds the replicas that ballast has recently given to partitions. An entry lasts for state.LagTimeout.
 	Placements map[state.TopicPartition]Placement
 	// Settings holds the temporary settings that ballast must restore.
 	Settings map[temporary.Key]temporary.Setting
 	// Cordons holds each broker's cordoned.log.dirs as it was before a drain last added log dirs to that config.
 	Cordons map[state.BrokerID]string
 	// Lifted holds the cordoned.log.dirs to restore, for each broker whose cordon a demotion may have lifted.
-	Lifted  map[state.BrokerID]string
+	Lifted map[state.BrokerID]string
+
 	cursors map[string]Cursor
 	history history
 	// pause is the latest pause, which may have ended.
@@ -64,8 +65,10 @@ type State struct {
 	Spent time.Duration
 	// since is when the current run began.
 	since time.Time
-	// ended is true once the plan has ended. Later records of other commands do not reset it.
-	ended bool
+	// planEnded is true once the plan has ended. Later records of other commands do not reset it.
+	planEnded bool
+
+	// The third group of fields is about the latest records.
 
 	// Last is the latest record.
 	Last Record
@@ -90,7 +93,7 @@ func (a *Answer) of(i int) Outcome {
 	if _, refused := a.Refused[i]; refused {
 		return Refused
 	}
-	if _, unknown := a.Unknown[i]; unknown {
+	if _, unknown := a.Unanswered[i]; unknown {
 		return Unanswered
 	}
 	return Accepted
@@ -125,7 +128,7 @@ func (s *State) begin(b *Begin, at time.Time) {
 	s.Pace = nil
 	s.Spent = 0
 	s.since = at
-	s.ended = false
+	s.planEnded = false
 }
 
 // resume updates the fields about the latest plan, for the run that continues it.
@@ -133,7 +136,7 @@ func (s *State) resume(r Record) {
 	s.Pace = nil
 	s.Spent += s.Last.At.Sub(s.since) // The time between two runs does not count.
 	s.since = r.At
-	s.ended = false
+	s.planEnded = false
 	if r.Throttle != nil && s.Begin != nil {
 		begin := *s.Begin // The begin record must not change.
 		begin.Throttle = r.Throttle
@@ -143,15 +146,16 @@ func (s *State) resume(r Record) {
 
 // Unfinished reports whether the journal is about an apply that has not ended.
 func (s *State) Unfinished() bool {
-	return s.Begin != nil && !s.ended && len(s.Begin.Plan) > 0
+	return s.Begin != nil && !s.planEnded && len(s.Begin.Plan) > 0
 }
 
 // NextCommand returns the command that continues the unfinished apply, or nil if all have ended. The snapshot
 // needs only metadata, and can be nil.
 //
-// A plan cannot be resumed once another plan, such as a demotion, has changed the replicas of its partitions. The
-// command is then a new apply, with a -target for each address of the old plan. A full apply would also undo manual
-// fixes. If there are too many addresses, the command is `ballast plan`.
+// A plan that applies only what its commits have changed continues with the same kind of apply. Any other plan is
+// resumed, unless another plan, such as a demotion, has changed the replicas of its partitions. The command is then a
+// new apply with -target flags, because a full apply would also undo manual fixes. If there are too many targets, the
+// command is `ballast plan`.
 func (s *State) NextCommand(live *state.Snapshot) phrase.Command {
 	if !s.Unfinished() {
 		return nil
@@ -179,7 +183,7 @@ func (s *State) NextCommand(live *state.Snapshot) phrase.Command {
 }
 
 // Complete reports whether the latest plan has ended, because it is done or was cancelled.
-func (s *State) Complete() bool { return s.ended }
+func (s *State) Complete() bool { return s.planEnded }
 
 // Outstanding reports whether a move or a temporary setting of ballast may be left in the cluster.
 func (s *State) Outstanding() bool {
@@ -224,14 +228,13 @@ func (s *State) add(r Record) {
 	case KindPace:
 		s.Pace = r.Pace
 	case KindPause:
-		// A pause is recorded while no run is active, so the time since the previous record must not count as Spent.
-		// resume counts from s.since to the last record, so move s.since forward by the idle time.
+		// No run is active while a pause is recorded. Spent counts from s.since, so make s.since skip the idle time.
 		idle := r.At.Sub(s.Last.At)
 		s.since = s.since.Add(idle)
 	case KindStop:
 		s.Note = r.Note
 	case KindEnd:
-		s.ended = true
+		s.planEnded = true
 	case KindCheckpoint, KindCordons, KindCursor: // restore, addLogDirs and addCursors handle these.
 	}
 	s.pause = cmp.Or(r.Pause, s.pause)

@@ -3,7 +3,7 @@ package journal
 import "encoding/json"
 
 // Suspended is an unfinished plan that is set aside while a plan with a limited scope runs, such as one
-// made with -target. Its fields are documented on the type Begin.
+// made with -target. Its fields mean the same as those of the type Begin.
 type Suspended struct {
 	Plan     json.RawMessage `json:"plan"`
 	Outline  *Outline        `json:"outline,omitempty"`

@@ -5,10 +5,12 @@ import (
 	"slices"
 )
 
-// History remembers all values that the current run has written, except for rates that are marked by a
-// suffix (see suffix.go). A Setting keeps only the last few values, but a throttled replica list can
-// change every second. Without History, an older value on a lagging broker would look like somebody else's
-// change. The zero value is ready to use.
+// History remembers the values that the current run has written. A Setting keeps only the last few values, but a
+// throttled replica list can change every second. Without History, an older value on a lagging broker would look
+// like somebody else's change.
+//
+// History skips a rate that ends in the digits of Setting.Suffix, because those digits already identify the rate as
+// ballast's. The zero value is ready to use.
 type History struct {
 	written map[writtenValue]bool
 }
@@ -24,7 +26,7 @@ func valueOf(key Key, value string) writtenValue {
 	return writtenValue{key, hash.Sum64()}
 }
 
-// Add remembers the latest value of a record.
+// Add remembers the last value in record.Ours, which must not be empty.
 func (h *History) Add(record Setting) {
 	if h.written == nil {
 		h.written = map[writtenValue]bool{}
@@ -34,9 +36,9 @@ func (h *History) Add(record Setting) {
 	}
 }
 
-// WithShown makes a record recognize an older value of this run that a lagging broker still shows. If Ours has
-// dropped that value, WithShown returns a copy of the record that has it again. Otherwise it returns the record
-// itself. Both arguments can be nil.
+// WithShown handles a lagging broker that still shows an older value. If this run has written the shown value and
+// record.Ours no longer lists it, WithShown returns a copy of the record with that value added to Ours. Otherwise it
+// returns the record itself. Both arguments can be nil.
 func (h *History) WithShown(record *Setting, shown *string) *Setting {
 	if record == nil || shown == nil {
 		return record

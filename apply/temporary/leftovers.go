@@ -9,7 +9,8 @@ import (
 )
 
 // This file finds the settings that a run may have left behind if its journal was lost. The results are
-// only hints: such settings can also be deliberate, or belong to another tool.
+// only hints: such settings can also be deliberate, or belong to another tool. RefillThrottles finds the throttles
+// that are still needed.
 
 // Throttles returns the throttles that are set on single brokers and on topics. It leaves out a
 // cluster-wide default, because no tool sets one for a move.
@@ -37,7 +38,7 @@ func LowMinISRs(s *state.Snapshot) (topics []*state.Topic, inherited int) {
 	value, _ := state.NewInheritance(s).Inherited(state.MinISRConfig)
 	inherited = parseCount(value.Value)
 	for i := range s.Topics {
-		if own, known := s.Topics[i].MinISR(); known && own < inherited {
+		if effective, known := s.Topics[i].MinISR(); known && effective < inherited {
 			topics = append(topics, &s.Topics[i])
 		}
 	}
@@ -72,7 +73,7 @@ func RefillThrottles(s *state.Snapshot) map[Key]state.BrokerID {
 				needed[TopicKey(t.Name, list)] = refilling
 				needed[BrokerKey(throttled, rate)] = refilling
 				if value.Source == state.SourceCluster {
-					clusterDefault := Key{Type: state.BrokerResource, Name: rate}
+					clusterDefault := Key{Type: state.BrokerResource, Of: "", Name: rate}
 					needed[clusterDefault] = refilling
 				}
 			}
@@ -84,18 +85,19 @@ func RefillThrottles(s *state.Snapshot) map[Key]state.BrokerID {
 // listedForRefill yields each broker that a topic's throttled replica list slows during a refill, together with the
 // refilling broker. The follower list slows the refilling broker, and the leader list slows its sources.
 func listedForRefill(
-	t *state.Topic, list string, isRefilling map[state.BrokerID]bool,
+	t *state.Topic, listConfig string, isRefilling map[state.BrokerID]bool,
 ) iter.Seq2[state.BrokerID, state.BrokerID] {
 	return func(yield func(throttled, refilling state.BrokerID) bool) {
-		entries := entriesOf(t.Config[list].Value)
+		entries := entriesOf(t.Config[listConfig].Value)
 		for i := range t.Partitions {
 			p := &t.Partitions[i]
 			for _, refilling := range lists.Filter(p.Replicas, func(id state.BrokerID) bool { return isRefilling[id] }) {
 				for _, id := range p.Replicas {
-					slowsSource := list != state.FollowerList && id != refilling
-					slowsRefilling := list == state.FollowerList && id == refilling
 					isListed := entries["*"] || entries[fmt.Sprintf("%d:%d", p.ID, id)]
-					if (slowsSource || slowsRefilling) && isListed && !yield(id, refilling) {
+					slowsSource := listConfig == state.LeaderList && id != refilling
+					slowsRefilling := listConfig == state.FollowerList && id == refilling
+					isSlowed := isListed && (slowsSource || slowsRefilling)
+					if isSlowed && !yield(id, refilling) {
 						return
 					}
 				}
@@ -104,20 +106,20 @@ func listedForRefill(
 	}
 }
 
-// refillingBrokers returns the live brokers with a replica that lacks more than a tenth of its data. An out-of-sync
-// replica also counts if it is unknown how much it lacks. A broker that has only restarted lacks less than a tenth. It
-// does not count, because throttling it would only delay its return to the ISR.
+// refillingBrokers returns the live brokers with an out-of-sync replica that lacks more than a tenth of its data, or
+// an unknown amount. The limit of a tenth leaves out brokers that have only restarted. A throttle would only delay
+// their return to the ISR.
 func refillingBrokers(s *state.Snapshot) map[state.BrokerID]bool {
-	refills := map[state.BrokerID]bool{}
+	isRefilling := map[state.BrokerID]bool{}
 	for _, p := range s.Partitions {
 		for _, id := range state.Without(p.OutOfSync(), p.Offline) {
 			_, isReported := p.Copied[id]
 			lacksUnknownPart := !p.Size.Known || (!isReported && p.Size.Bytes > 0)
 			lacksMuch := lacksUnknownPart || p.LeftToCopy(id)*10 > p.CopySize().Bytes
 			if b := s.Broker(id); b != nil && b.Alive && lacksMuch {
-				refills[id] = true
+				isRefilling[id] = true
 			}
 		}
 	}
-	return refills
+	return isRefilling
 }

@@ -71,8 +71,8 @@ func Set(key Key, record *Setting, want string, seen Observed, attempt Attempt) 
 	next := record.with(want, attempt.Suffix, seen.Own)
 	// Until brokers have confirmed ballast's value, the earlier value counts as lag and not as somebody's change.
 	isLagging := !attempt.Confirmed && state.SameOverride(seen.Own, record.Prior)
-	changedByOthers := !record.hasWritten(seen.Own) && !isLagging
-	if changedByOthers {
+	isExpected := record.hasWritten(seen.Own) || isLagging
+	if !isExpected {
 		return setAfterChange(*record, want, seen, attempt)
 	}
 	// If the record is Restored, ballast's last write was Prior, so the wanted value must be written again.
@@ -106,11 +106,12 @@ func setFirst(key Key, want string, seen Observed, attempt Attempt) (Action, Set
 	return Write, next
 }
 
-// setAfterChange is Set for a config that somebody else has changed after ballast. A removed throttle and
-// an edited list are always put back. A changed rate is corrected only once, so that two tools do not
-// overwrite each other forever.
+// setAfterChange is Set for a config that somebody else has changed after ballast.
+//   - A min ISR is left alone.
+//   - A removed throttle and an edited list are always put back.
+//   - A changed rate is corrected only once, so that two tools do not overwrite each other forever.
 func setAfterChange(record Setting, want string, seen Observed, attempt Attempt) (Action, Setting) {
-	action := Correct
+	var action Action
 	switch {
 	case record.IsMinISR():
 		return Yield, Setting{}
@@ -118,6 +119,8 @@ func setAfterChange(record Setting, want string, seen Observed, attempt Attempt)
 		action = PutBack
 	case attempt.Corrected:
 		return Yield, Setting{}
+	default:
+		action = Correct
 	}
 	record.Prior = record.withoutOurs(seen.Own) // The restore will bring back the other party's value.
 	return action, record.with(want, attempt.Suffix, nil)
@@ -155,10 +158,7 @@ func entriesOf(lists ...string) map[string]bool {
 }
 
 // with returns the record as it will be after writing the wanted value. A suffix that is not empty replaces the last
-// digits of that value.
-//
-// The argument shown is the value that brokers show now. If ballast has written that value, it stays in Ours even if
-// it is older than the last keptValues. Otherwise, after a few failed writes, it would look like somebody else's.
+// digits of that value. The argument shown is the value that brokers show now.
 func (s Setting) with(want, suffix string, shown *string) Setting {
 	if s.isList() {
 		want = mergeLists(s.Prior, want)
@@ -168,18 +168,24 @@ func (s Setting) with(want, suffix string, shown *string) Setting {
 		s.Suffix = cmp.Or(s.Suffix, suffix)
 		want = withSuffix(want, s.Suffix)
 	}
-	shownWasOurs := s.IsOurs(shown) // Check this before Ours is trimmed.
-	// Put the wanted value last in Ours. Drop older values that end in the suffix, which already marks them as ballast's.
+	next := s
+	next.Restored = false
+	next.Ours = s.oursAfterWriting(want)
+	// After several failed writes, brokers still show an old value of ballast's. The record must keep that value.
+	forgetsShown := s.IsOurs(shown) && !next.IsOurs(shown)
+	if forgetsShown {
+		next.Ours[0] = *shown // It takes the place of the oldest value.
+	}
+	return next
+}
+
+// oursAfterWriting returns a copy of Ours that ends with the wanted value, and has at most keptValues values.
+func (s Setting) oursAfterWriting(want string) []string {
+	// An older value that ends in the suffix needs no entry, because the suffix marks it as ballast's.
 	isRedundant := func(value string) bool { return value == want || s.hasSuffix(value) }
 	ours := slices.DeleteFunc(slices.Clone(s.Ours), isRedundant)
 	ours = append(ours, want)
-	s.Ours = ours[max(len(ours)-keptValues, 0):]
-	hasDroppedShown := shownWasOurs && !s.IsOurs(shown)
-	if hasDroppedShown {
-		s.Ours[0] = *shown // It takes the place of the oldest value.
-	}
-	s.Restored = false
-	return s
+	return ours[max(len(ours)-keptValues, 0):]
 }
 
 // mergeLists adds entries to an earlier throttled replica list. If the result would be too long for a
@@ -213,7 +219,7 @@ func Release(record Setting, seen Observed, inherited int) Action {
 	case asBefore && record.Restored:
 		return Forget
 	case asBefore:
-		// The broker shows the earlier value, but may just not have ballast's value yet. So restore anyway.
+		// Ballast's write may still be on its way to the broker. The restore overwrites it.
 		return Restore
 	case !record.IsOurs(seen.Own):
 		return Yield

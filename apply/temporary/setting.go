@@ -103,8 +103,8 @@ type Setting struct {
 	Inherited *state.ConfigValue `json:"inherited,omitempty"`
 	// Ours lists the last few values that ballast has written, oldest first.
 	Ours []string `json:"ours"`
-	// Suffix is set for a rate that the run keeps adjusting. Every value that ends in these digits also
-	// counts as ballast's.
+	// Suffix is set for a rate that changes too often to list each value in Ours. Ballast makes such rates end
+	// in the same three digits, such as 1999137 for "137", and recognizes them by that. See suffix.go.
 	Suffix string `json:"suffix,omitempty"`
 	// Restored is true once Kafka has accepted the restore of Prior. Brokers may not show it yet.
 	Restored bool `json:"-"`
@@ -122,7 +122,8 @@ func (s Setting) Latest() *string {
 // IsOfDeletedTopic reports whether the setting belongs to a deleted topic that had the same name as the
 // live one. It compares their ids (KIP-516). It returns false if there is no live topic.
 func (s Setting) IsOfDeletedTopic(live *state.Topic) bool {
-	return live != nil && live.HasDifferentID(&state.Topic{ID: s.TopicID})
+	recorded := &state.Topic{ID: s.TopicID}
+	return live != nil && live.HasDifferentID(recorded)
 }
 
 // IsOurs reports whether a value was written by ballast, and differs from Prior.
@@ -138,15 +139,18 @@ func (s Setting) hasWritten(value *string) bool {
 // "0:1," as a list.
 var (
 	number      = regexp.MustCompile(`^\+?[0-9]{1,19}$`)
-	suffixForm  = regexp.MustCompile(`^[0-9]{2}[1-9]$`)
 	replicaList = regexp.MustCompile(`^[*0-9:,]*$`)
 )
+
+// suffixForm matches a valid Setting.Suffix.
+var suffixForm = regexp.MustCompile(`^[0-9]{2}[1-9]$`)
 
 // resourceName matches topic names and broker ids. It must exclude shell syntax, because users paste the
 // result of UndoCommand into a shell.
 var resourceName = regexp.MustCompile(`^[A-Za-z0-9._-]*$`)
 
-// allowed maps each config that can be temporary to the pattern of its values. The keys leave Of empty.
+// allowed maps each config that can be temporary to the pattern of its values. An entry applies to every
+// broker or every topic, so Validate looks it up by Type and Name alone.
 var allowed = map[Key]*regexp.Regexp{
 	{Type: state.BrokerResource, Name: state.LeaderRate}:   number,
 	{Type: state.BrokerResource, Name: state.FollowerRate}: number,

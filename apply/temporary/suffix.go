@@ -49,10 +49,10 @@ func (s Setting) hasSuffix(value string) bool {
 	return s.Suffix != "" && strings.HasSuffix(value, s.Suffix)
 }
 
-// Covers reports whether the record s makes it unnecessary to write next, a newer record of the same config, to the
-// journal. For that, s must be a steered rate, recognize all values of next, and restore the same value as next.
-func (s Setting) Covers(next Setting) bool {
+// Covers reports whether the journal can keep the record s instead of a newer record of the same config. For that, s
+// must be a steered rate, recognize all values of the newer record, and restore the same value.
+func (s Setting) Covers(newer Setting) bool {
 	isBeingSteered := s.Suffix != "" && !s.Restored
-	hasNewValue := slices.ContainsFunc(next.Ours, func(value string) bool { return !s.hasWritten(&value) })
-	return isBeingSteered && !hasNewValue && state.SameOverride(s.Prior, next.Prior)
+	hasNewValue := slices.ContainsFunc(newer.Ours, func(value string) bool { return !s.hasWritten(&value) })
+	return isBeingSteered && !hasNewValue && state.SameOverride(s.Prior, newer.Prior)
 }

@@ -14,10 +14,11 @@ type Want struct {
 	Value string
 	// Brokers lists the brokers that must confirm a topic's setting.
 	Brokers []state.BrokerID
-	// Steered is true for a rate that changes often. Its last digits are replaced by the run's suffix.
+	// Steered is true for a rate that changes often. The run gives all such rates the same last three digits, so
+	// that a later run can recognize them (see suffix.go).
 	Steered bool
-	// Awaited is true if a task starts as soon as brokers have confirmed the value. They must confirm such a value
-	// again in every round.
+	// Awaited is true if a task waits for the brokers to confirm the value. The run reads such a value back in
+	// every round, so that the task starts only after a fresh confirmation.
 	Awaited bool
 }
 

@@ -18,6 +18,9 @@ import (
 //
 // The ceiling is the highest rate that the run allows. The limit is the highest write delay that it allows. A cut
 // lowers the rate sharply when the delay exceeds the limit. In slow start, the rate grows in large steps, as in TCP.
+//
+// Slow start ends at the threshold. If a high delay lowers the rate, cut and adjust usually move the threshold to
+// about the new rate. Once the congestion is over, resumeSlowStartIfRecovered raises the threshold again.
 type broker struct {
 	rate      float64 // how fast it can copy its backlog; +Inf if only the ceiling limits it
 	threshold float64 // the rate at which slow start ends
@@ -54,7 +57,7 @@ const (
 
 const (
 	rampInterval = time.Second      // the time between two adjustments on a ramp
-	restInterval = 20 * time.Second // the same at rest; with one cut, that makes four throttle updates per minute
+	restInterval = 20 * time.Second // the time between two adjustments at rest
 	cutInterval  = 2 * time.Second  // the time for a cut to reach the broker, and for its queues to drain
 	relapseTime  = 30 * time.Second // a second cut within this time pauses the copies
 	startPeriod  = 90 * time.Second // the length of the first ramp; many runs end within it
@@ -124,7 +127,7 @@ func (r *Rates) Steer(now time.Time, readings map[state.BrokerID]delay.Reading) 
 
 // extendRamp keeps a broker on a ramp while its rate keeps changing: it falls in a pause, or it is still climbing.
 func (b *broker) extendRamp(now time.Time) {
-	// Ask about the time of the previous reading, so that a long gap between two readings does not end a climb.
+	// The ramp may have expired in a long gap between two readings. Such a gap must not end a climb.
 	previousReadingAt := b.measuredAt
 	wasClimbing := b.isRamping(previousReadingAt) && b.isRising
 	if b.paused || wasClimbing {
@@ -201,7 +204,7 @@ func (b *broker) sensitivity(now time.Time) float64 {
 	if now.Sub(b.cutAt) >= relapseTime {
 		return 1
 	}
-	rateAfterOneCut := cutFactor * b.highest
+	rateAfterOneCut := cutFactor * b.highest // a single cut is normal, so only a lower rate counts as slow
 	timesSlower := rateAfterOneCut / b.rate
 	return min(max(timesSlower, 1), 2)
 }
@@ -215,24 +218,20 @@ func (b *broker) hasQueuedWrites(now time.Time) bool {
 // isCalm reports whether the delay is nearer to the baseline than to the target of a ramp.
 func (b *broker) isCalm() bool { return b.delayRatio < rampTarget/2 }
 
-// cut lowers the rate of a broker whose delay is above its limit.
-//
-// A single cut at rest needs no pause, and only one throttle update: Kafka stops the copies by itself until their
-// average is below the new throttle. The argument wasHigh is true if the previous reading was above the limit, too.
+// cut lowers the rate of a broker whose delay is above its limit, and may pause its copies.
+// The argument wasHigh is true if the previous reading was above the limit, too.
 func (r *Rates) cut(now time.Time, id state.BrokerID, wasHigh bool) {
 	b := r.brokers[id]
-	sinceCut := now.Sub(b.cutAt)
-	switch {
-	case sinceCut >= quotaWindow: // there was no recent cut
+	if now.Sub(b.cutAt) < quotaWindow {
+		r.cutAgain(b, wasHigh)
+	} else { // the measured throughput covers only the time since the last cut, so the new rate can be based on it
 		r.lower(b, min(b.usableRate(), r.achieved(now, id)), cutFactor)
 		b.threshold = b.rate
-	case wasHigh: // the last cut has not helped, so the copies may not be the cause; leave the threshold as it is
-		r.lower(b, b.rate, deepCutFactor)
-	default: // the delay fell after the last cut, and is already high again
-		b.threshold = max(cutFactor*r.rateOf(b), r.floor())
-		r.lower(b, b.rate, deepCutFactor)
 	}
-	isRelapse := sinceCut < relapseTime
+
+	// A single cut at rest needs no pause: Kafka stops the copies by itself until their average is below the new
+	// throttle.
+	isRelapse := now.Sub(b.cutAt) < relapseTime
 	b.paused = isRelapse || b.isRamping(now)
 	if b.paused {
 		b.ramp(now)
@@ -240,6 +239,17 @@ func (r *Rates) cut(now time.Time, id state.BrokerID, wasHigh bool) {
 	b.cutAt = now
 	b.adjustedAt = now
 	b.isRising = false
+}
+
+// cutAgain makes a deep cut, for a broker whose last cut is still within Kafka's quota window.
+//
+// If the delay fell after the last cut and rose again, the threshold falls to where a normal cut would put it. If the
+// delay stayed high, the copies may not be the cause, so the threshold stays.
+func (r *Rates) cutAgain(b *broker, stayedHigh bool) {
+	if !stayedHigh {
+		b.threshold = max(cutFactor*r.rateOf(b), r.floor())
+	}
+	r.lower(b, b.rate, deepCutFactor)
 }
 
 // lower sets a broker's rate to factor times inUse, the bytes per second that its copies really use. If inUse is above
@@ -254,7 +264,7 @@ func (r *Rates) adjust(now time.Time, id state.BrokerID) {
 	before := b.rate
 	isRateInUse := b.usableRate() >= b.rate/2
 	switch {
-	case b.paused: // the longer the queues take to drain, the less room there is for copies
+	case b.paused: // the longer a pause lasts, the lower the rate at which the copies continue
 		r.lower(b, b.rate, math.Sqrt(deepCutFactor)) // two adjustments make one deep cut
 	case b.delayRatio > easingDelay:
 		// The step grows from nothing at easingDelay to restStep at the limit.
@@ -276,24 +286,32 @@ func (r *Rates) adjust(now time.Time, id state.BrokerID) {
 // raise raises the rate of a broker, as far as its delay and its throughput allow.
 func (r *Rates) raise(now time.Time, id state.BrokerID) {
 	b := r.brokers[id]
-	// The threshold is where the delay last stopped the rate. A rate that is more than one cut above it, with a calm
-	// delay, shows that this congestion is over.
-	isWellAboveThreshold := b.rate > b.threshold/cutFactor
-	isCongestionOver := b.isCalm() && isWellAboveThreshold
+	r.resumeSlowStartIfRecovered(now, b)
+	next := min(r.nextHigherRate(now, b), r.safeRate(now, id))
+	b.rate = max(b.rate, next)
+}
+
+// resumeSlowStartIfRecovered returns a slow broker to slow start once its congestion is over.
+func (r *Rates) resumeSlowStartIfRecovered(now time.Time, b *broker) {
+	congestedRate := b.threshold / cutFactor // about the rate before the cut that set the threshold
+	isCongestionOver := b.isCalm() && b.rate > congestedRate
 	const farBelowFraction = 2.0 / 3 // of the highest throughput of any broker
 	isFarBelowBest := b.rate < farBelowFraction*r.highest
-	if isCongestionOver && isFarBelowBest { // return to slow start
+	if isCongestionOver && isFarBelowBest {
+		// A broker is in slow start while it is on a ramp and its rate is below the threshold.
 		b.threshold = cutFactor * r.highest
 		b.ramp(now)
 	}
-	// Keep the rate near the throughput. A much higher rate would be untested, and would hit the broker all at once
-	// when the copies can use it. The delay can grow faster than the load, hence the square root: at a quarter of the
-	// target delay, the rate may be twice the throughput.
+}
+
+// safeRate returns the highest rate to which a broker may rise. A rate far above its throughput would be untested.
+//
+// The lower the delay, the further the rate may exceed the throughput. Twice the load is assumed to cause four times
+// the delay. So at a quarter of the target delay, the rate may be twice the throughput.
+func (r *Rates) safeRate(now time.Time, id state.BrokerID) float64 {
 	const maxFactor = 8
-	roomForDelay := rampTarget / b.delayRatio
-	safeRate := r.achieved(now, id) * min(math.Sqrt(roomForDelay), maxFactor)
-	next := min(r.nextHigherRate(now, b), safeRate)
-	b.rate = max(b.rate, next)
+	roomForDelay := rampTarget / r.brokers[id].delayRatio // +Inf if there is no delay
+	return r.achieved(now, id) * min(math.Sqrt(roomForDelay), maxFactor)
 }
 
 // nextHigherRate returns a broker's rate after one step up. The step shrinks to 0 as the delay nears its target.
@@ -350,7 +368,7 @@ func (r *Rates) noteHighest(id state.BrokerID) {
 }
 
 // noteWorst updates b.worst, which explains why a broker is slow. The latest reading cannot explain that, because slow
-// copies soon bring the delay back down.
+// copies soon bring the delay back down. When the rate recovers, b.worst starts over with the latest reading.
 func (b *broker) noteWorst(latest delay.Reading, rateBefore float64) {
 	isRecovering := b.rate > rateBefore && b.rate > recoveredRate
 	if isRecovering || latest.Delay >= b.worst.Delay {

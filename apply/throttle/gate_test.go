@@ -448,7 +448,7 @@ func TestOnlyABrokerThatUsesUpARateBelowTheCeilingIsGated(t *testing.T) {
 		c1.Sources = append(c1.Sources, 3)
 		steer(r, 0, 60, c.delays, c1)
 		_, slowed := r.Limit(at(60))
-		if got := fmt.Sprint(r.Gated(), slowed, r.SingleCopyRate(2)); got != c.want {
+		if got := fmt.Sprint(r.HoldsBackCopies(), slowed, r.SingleCopyRate(2)); got != c.want {
 			t.Errorf("%s: got %s, want %s", name, got, c.want)
 		}
 	}
@@ -473,8 +473,8 @@ func TestADelayCutsNothingBeforeABrokerCopies(t *testing.T) {
 	steer(r, 0, 1, nil, c)
 	steer(r, 1, 2, nil)
 	steer(r, 2, 30, map[state.BrokerID]int{2: 900})
-	if got := r.Throttles(at(30), []*Copy{c})[receiving(2)]; got != 50*mb || r.Gated() || r.SingleCopyRate(2) != 0 {
-		t.Errorf("the throttle is %d, gated: %t, one copy at %d; want 50 MB/s, not gated, and 0", got, r.Gated(), r.SingleCopyRate(2))
+	if got := r.Throttles(at(30), []*Copy{c})[receiving(2)]; got != 50*mb || r.HoldsBackCopies() || r.SingleCopyRate(2) != 0 {
+		t.Errorf("the throttle is %d, gated: %t, one copy at %d; want 50 MB/s, not gated, and 0", got, r.HoldsBackCopies(), r.SingleCopyRate(2))
 	}
 }
 
@@ -627,8 +627,8 @@ func TestAMoveBetweenLogDirsIsGatedOnlyBelowTheCeiling(t *testing.T) {
 	for ceiling, want := range map[int64]bool{firstRate / 2: false, firstRate: false, 2 * firstRate: true} {
 		r := NewRates(ceiling, true)
 		r.StartSlowly()
-		if r.LogDirThrottles(start, map[state.BrokerID]int64{2: 0}); r.Gated() != want {
-			t.Errorf("under a ceiling of %d, gated is %t, want %t", ceiling, r.Gated(), want)
+		if r.LogDirThrottles(start, map[state.BrokerID]int64{2: 0}); r.HoldsBackCopies() != want {
+			t.Errorf("under a ceiling of %d, gated is %t, want %t", ceiling, r.HoldsBackCopies(), want)
 		}
 	}
 }

@@ -16,7 +16,7 @@ type Copy struct {
 	Sources   []state.BrokerID // the leader, and the replicas that can take its place
 	Receivers []state.BrokerID // new replicas that are not in sync yet
 	Stalled   []state.BrokerID // the receivers that are down or make no progress
-	Followers int              // how many other followers are alive, whether in sync or not
+	Followers int              // how many followers besides the receivers are alive, whether in sync or not
 	WriteRate int64            // bytes per second that producers write; 0 if unknown
 	Pending   bool             // it has not started yet
 	Lagging   bool             // an old replica is catching up
@@ -48,12 +48,13 @@ func (c *Copy) Sides(both bool) []Side {
 func Lists(
 	copies []*Copy, bothSides bool, capacity func(temporary.Key) int,
 ) (lists map[temporary.Key]string, listed []*Copy) {
-	entries := map[temporary.Key][]string{}
-	length := map[temporary.Key]int{} // It also counts the copies that are left out, so a full list stays full.
+	parts := map[temporary.Key][]string{} // Each copy that fits adds one part, such as "0:4,0:5".
+	// A copy that is left out still counts towards the length of each of its lists. So a full list stays full.
+	length := map[temporary.Key]int{}
 	for _, c := range copies {
 		fits := true
 		for _, s := range c.Sides(bothSides) {
-			length[s.List] += len(c.entries(s)) + len(",")
+			length[s.List] += len(c.listPart(s)) + len(",")
 			fits = fits && length[s.List] <= capacity(s.List)
 		}
 		if !fits {
@@ -61,11 +62,11 @@ func Lists(
 		}
 		listed = append(listed, c)
 		for _, s := range c.Sides(bothSides) {
-			entries[s.List] = append(entries[s.List], c.entries(s))
+			parts[s.List] = append(parts[s.List], c.listPart(s))
 		}
 	}
 	lists = map[temporary.Key]string{}
-	for key, list := range entries {
+	for key, list := range parts {
 		slices.Sort(list) // the same copies in another order need no throttle update
 		lists[key] = withoutRepeats(strings.Join(list, ","))
 	}
@@ -86,7 +87,8 @@ func withoutRepeats(list string) string {
 	return strings.Join(unique, ",")
 }
 
-func (c *Copy) entries(s Side) string {
+// listPart returns the entries of one side of the copy, joined by commas.
+func (c *Copy) listPart(s Side) string {
 	var entries []string
 	for _, id := range s.Brokers {
 		entries = append(entries, fmt.Sprintf("%d:%d", c.Partition, id))

@@ -21,7 +21,7 @@ const (
 	ByCeiling   Limit = "ceiling"    // the throttle of the configuration, which some broker has reached
 	BySlowStart Limit = "slow_start" // the rate is still rising
 	ByProducers Limit = "producers"  // the write delay of some brokers
-	ByGate      Limit = "gate"       // all other moves wait at a gate before they start
+	ByGate      Limit = "gate"       // a gate blocks a move, and no other move is ready to start
 )
 
 // Pace is how fast the copies of a run are at one moment, and why.
@@ -110,8 +110,9 @@ var awaitedAtGate = map[string]string{
 // returns "" if neither the write delay nor the ceiling limits them, as when links or disks are the
 // bottleneck.
 func (r *Rates) Limit(now time.Time) (limit Limit, slowed []state.BrokerID) {
-	// Kafka can deliver as little as three quarters of a throttle, so this fraction counts as reaching the ceiling.
+	// Kafka can deliver as little as three quarters of a throttle, so a little less still counts as the ceiling.
 	const minFractionOfCeiling = 0.7
+	var isAnyRising, isAnyAtCeiling bool
 	for id, b := range r.brokers {
 		throughput, _ := r.throughput(id, quotaWindow)
 		wasCutRecently := now.Sub(b.cutAt) < relapseTime
@@ -123,21 +124,25 @@ func (r *Rates) Limit(now time.Time) (limit Limit, slowed []state.BrokerID) {
 		case r.isHeldBelowCeiling(b) && isSlowedByDelay:
 			slowed = append(slowed, id)
 		case r.isHeldBelowCeiling(b) && b.isRising:
-			limit = BySlowStart
+			isAnyRising = true
 		case r.Of(id) == r.ceiling && throughput >= minFractionOfCeiling*float64(r.ceiling):
-			limit = cmp.Or(limit, ByCeiling) // Another broker's slow start takes precedence.
+			isAnyAtCeiling = true
 		}
 	}
-	if len(slowed) > 0 {
+	switch {
+	case len(slowed) > 0:
 		slices.Sort(slowed)
 		return ByProducers, slowed
+	case isAnyRising:
+		return BySlowStart, nil
+	case isAnyAtCeiling:
+		return ByCeiling, nil
 	}
-	return limit, nil
+	return "", nil
 }
 
-// Gated reports whether the rate that [Rates.Steer] has chosen keeps any copy below the ceiling. It is unrelated to
-// ByGate, which is about moves that cannot start.
-func (r *Rates) Gated() bool {
+// HoldsBackCopies reports whether the rate that [Rates.Steer] has chosen keeps any copy below the ceiling.
+func (r *Rates) HoldsBackCopies() bool {
 	return slices.ContainsFunc(slices.Collect(maps.Values(r.brokers)), r.isHeldBelowCeiling)
 }
 

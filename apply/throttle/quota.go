@@ -17,7 +17,7 @@ type demand struct {
 	live    float64 // the rate at which producers write new records
 
 	standby bool      // the broker would only send if it became a leader
-	paused  bool      // nothing should pass for now
+	paused  bool      // the throttle should be as low as possible for now
 	ramping bool      // the rate for the backlog changes every second
 	cutAt   time.Time // when a high write delay last cut the rate for the backlog
 }
@@ -38,7 +38,7 @@ type quota struct {
 	value     float64 // 0 until it is first chosen
 	demanded  series  // bytes that should have passed
 	last      demand  // the demand that was noted last
-	copied    series  // bytes that have passed, less the live writes that retention has deleted
+	copied    series  // measured growth of the copies: backlog plus live writes, minus what retention deletes
 	updatedAt time.Time
 }
 
@@ -48,8 +48,8 @@ type quota struct {
 // the increase in one burst. Lowering it stops the copies for seconds, and then lets them run at the old rate. Both
 // patterns repeat in every window, and only small steps are harmless.
 //
-// On a ramp, the steps are large. So next then returns the mean demand over the window, not the latest demand. A
-// throttle at that mean makes the copies run at the latest demand.
+// On a ramp, the steps are large, so the result is the mean demand over the window. For example, after 10 s at 1 MB/s,
+// a demand of 12 MB/s gives a throttle of 2 MB/s. That allows 22 MB in the window, of which 12 MB are left.
 func (q *quota) next(now time.Time, want demand) float64 {
 	q.noteDemand(now, want)
 	value := want.total()
@@ -89,24 +89,25 @@ func (q *quota) onRamp(now time.Time, want demand) float64 {
 	return (pastBytes + nextBytes) / (pastSeconds + rampInterval.Seconds())
 }
 
-// estimatePassed returns how many bytes have really passed in the last pastSeconds, in which demandedBytes should have
-// passed. If onRamp also counted the unused bytes, Kafka would let the copies spend them in one burst.
+// estimatePassed estimates how many bytes Kafka has counted in the last pastSeconds. The result is between half of
+// demandedBytes and all of them.
 //
-// The estimate adds up the measured bytes, the backlog copied since the last measurement, and the live writes. It
-// stays between half of demandedBytes and all of them.
+// Copies can run slower than demanded. If 10 MB were demanded and only 6 MB have passed, a throttle that assumes 10 MB
+// releases the other 4 MB in one burst.
 func (q *quota) estimatePassed(now time.Time, want demand, demandedBytes, pastSeconds float64) float64 {
-	const allowedBurstSeconds = 0.25
+	const allowedBurstSeconds = 0.25 // A burst of this many seconds of backlog is tolerated.
 	measuredAt := q.copied[len(q.copied)-1].at
 	unmeasured := min(max(now.Sub(measuredAt), 0), pastWindow)
 	copied, _ := q.copied.lastOf(pastWindow - unmeasured)
-	if copied <= 0 { // nothing has passed lately, so Kafka starts a new window, with no unused bytes to spend
+	if copied <= 0 { // nothing has passed lately, so Kafka starts a new window and releases no burst
 		return demandedBytes
 	}
 	// Assume that the backlog has passed at the demanded rate since the last measurement.
 	backlogSince := (unmeasured.Seconds() + allowedBurstSeconds) * want.backlog
-	liveWrites := pastSeconds * want.live
-	passed := copied + backlogSince + liveWrites
-	passed = max(passed, demandedBytes/2) // Kafka may have counted live writes that were not measured
+	// Kafka counts all live writes, but retention can hide them from q.copied. Assume that it hides all of them.
+	hiddenLiveWrites := pastSeconds * want.live
+	passed := copied + backlogSince + hiddenLiveWrites
+	passed = max(passed, demandedBytes/2) // want.live is only an estimate, so the sum can still be too low.
 	return min(demandedBytes, passed)
 }
 
@@ -115,24 +116,25 @@ func (q *quota) estimatePassed(now time.Time, want demand, demandedBytes, pastSe
 //   - A high write delay has cut or paused the copies.
 //   - q.value is far from the new value. This does not count on a ramp.
 func (q *quota) isUrgent(value float64, want demand) bool {
-	mustSlowDown := want.paused || want.cutAt.After(q.updatedAt)
-	isCut := mustSlowDown && value < q.value && q.isWorthUpdating(value, want)
+	isCutOrPaused := want.paused || want.cutAt.After(q.updatedAt)
+	isClearlyLower := value < q.value && q.isWorthUpdating(value, want)
+	mustSlowDown := isCutOrPaused && isClearlyLower
 	isFarTooHigh := q.value > 1.5*value
 	isFarTooLow := q.value-want.live < (value-want.live)/2 // the backlog gets less than half of its rate
 	isFarOff := isFarTooHigh || isFarTooLow
 	wouldNotEnd := q.value < want.lowest()
-	return wouldNotEnd || isCut || (isFarOff && !want.ramping)
+	return wouldNotEnd || mustSlowDown || (isFarOff && !want.ramping)
 }
 
 // isWorthUpdating reports whether a new value differs enough from the present one. The rate of live writes
 // is only an estimate, so a throttle can stay slightly too high when that rate falls.
 func (q *quota) isWorthUpdating(value float64, want demand) bool {
 	tolerance := leastChange * want.backlog
-	errorOfEstimate := 0.1 * want.live
-	// If a throttle allows for more live writes than there are, the backlog uses the excess and is copied too fast.
-	// So tolerate at most a quarter of the backlog's rate, or firstRate if that is more.
-	maxExcess := max(0.25*want.backlog, firstRate)
-	harmlessExcess := min(errorOfEstimate, maxExcess)
+	liveRateError := 0.1 * want.live
+	// An excess in the throttle speeds up the backlog. That is harmless up to a quarter of the backlog's rate, or up to
+	// the low rate at which slow start begins.
+	harmlessSpeedup := max(0.25*want.backlog, firstRate)
+	harmlessExcess := min(liveRateError, harmlessSpeedup)
 	mustRise := value > q.value+tolerance
 	mustFall := value < q.value-tolerance-harmlessExcess
 	return mustRise || mustFall

@@ -46,7 +46,7 @@ func NewRates(ceiling int64, bothSides bool) *Rates {
 // Ceiling returns the highest rate at which a broker copies its backlog.
 func (r *Rates) Ceiling() int64 { return r.ceiling }
 
-// SetCeiling changes the ceiling at once.
+// SetCeiling changes the ceiling at once. It forgets the inherited throttles, and the history of each throttle.
 func (r *Rates) SetCeiling(ceiling int64) {
 	r.ceiling = ceiling
 	r.inherited = nil
@@ -81,11 +81,17 @@ func (r *Rates) rateOf(b *broker) float64 { return min(b.rate, float64(r.ceiling
 func (r *Rates) floor() float64 { return float64(min(minRate, r.ceiling)) }
 
 // Throttles returns the value of each broker's replication throttles, for the copies that run now or that
-// are about to start.
+// are about to start. It also updates the brokers' state: which brokers copy, and their shares.
 func (r *Rates) Throttles(now time.Time, copies []*Copy) map[temporary.Key]int64 {
-	flows := r.divideRates(now, copies)
+	pairs, hasPendingCopy := pairsOf(copies)
+	for _, pair := range pairs {
+		r.noteCopying(now, pair.from)
+		r.noteCopying(now, pair.to)
+	}
+	flows := r.divideRates(pairs)
+	r.noteShares(flows, hasPendingCopy)
+
 	demands := map[temporary.Key]demand{}
-	inUse := map[temporary.Key]bool{} // the throttles that at least one copy passes
 	for _, c := range copies {
 		for _, s := range c.Sides(r.bothSides) {
 			for _, id := range s.Brokers {
@@ -93,17 +99,17 @@ func (r *Rates) Throttles(now time.Time, copies []*Copy) map[temporary.Key]int64
 				want, known := demands[key]
 				if !known {
 					want = r.demandOf(now, id)
+					want.standby = true // until a copy passes this throttle
 				}
 				switch {
 				case s.Rate == state.FollowerRate: // A receiver fetches each new record once.
 					want.live += float64(c.WriteRate)
-					inUse[key] = true
+					want.standby = false
 				case id == c.Leader: // A leader sends each new record to all followers, also those in sync.
 					want.live += float64(c.WriteRate) * float64(c.Followers+len(c.Receivers))
-					inUse[key] = true
+					want.standby = false
 				default: // A source that is not the leader sends nothing.
 				}
-				want.standby = !inUse[key]
 				demands[key] = want
 			}
 		}
@@ -140,6 +146,23 @@ func (r *Rates) demandOf(now time.Time, id state.BrokerID) demand {
 // choose returns a value for each demand. Kafka logs a broker's whole config at each throttle update, so a broker's
 // throttles change together, and only once per interval unless a change is urgent.
 func (r *Rates) choose(now time.Time, demands map[temporary.Key]demand) map[temporary.Key]int64 {
+	next := r.scheduleUpdates(now, demands)
+	values := map[temporary.Key]int64{}
+	for key := range demands {
+		id, _ := key.Broker()
+		q := r.quotas[key]
+		brokerUpdatesNow := r.brokers[id].throttlesUpdatedAt.Equal(now)
+		if value, hasNext := next[key]; hasNext && brokerUpdatesNow {
+			q.value, q.updatedAt = value, now
+		}
+		values[key] = int64(math.Round(q.value))
+	}
+	return values
+}
+
+// scheduleUpdates returns the value that each throttle would get in a throttle update. If any throttle of a broker
+// needs an update, it sets the broker's throttlesUpdatedAt to now.
+func (r *Rates) scheduleUpdates(now time.Time, demands map[temporary.Key]demand) map[temporary.Key]float64 {
 	next := map[temporary.Key]float64{}
 	for key, want := range demands {
 		if earlier := r.inherited[key]; earlier > 0 {
@@ -153,7 +176,7 @@ func (r *Rates) choose(now time.Time, demands map[temporary.Key]demand) map[temp
 		id, _ := key.Broker()
 		b := r.brokers[id]
 		interval := b.interval(now)
-		if want.ramping { // a receiver can be at rest while it follows the ramp of a sender
+		if want.ramping { // the broker is on a ramp, or one of its senders is (see limitToSenders)
 			interval = rampInterval
 		}
 		isDue := now.Sub(b.throttlesUpdatedAt) >= interval && q.isWorthUpdating(next[key], want)
@@ -161,78 +184,79 @@ func (r *Rates) choose(now time.Time, demands map[temporary.Key]demand) map[temp
 			b.throttlesUpdatedAt = now
 		}
 	}
-	values := map[temporary.Key]int64{}
-	for key := range demands {
-		id, _ := key.Broker()
-		q := r.quotas[key]
-		isUpdateDue := r.brokers[id].throttlesUpdatedAt.Equal(now) // set above, if any of its throttles must change
-		if value, hasNext := next[key]; hasNext && isUpdateDue {
-			q.value, q.updatedAt = value, now
-		}
-		values[key] = int64(math.Round(q.value))
-	}
-	return values
+	return next
 }
 
-// flow stands for all copies from one broker to another, and has the rate that they get together.
+// brokerPair stands for all copies from one broker to another.
+type brokerPair struct{ from, to state.BrokerID }
+
+// flow is a pair of brokers, with the rate that its copies get together.
 type flow struct {
-	from, to state.BrokerID
-	rate     float64
+	brokerPair
+	rate float64
 }
 
-// divideRates divides the brokers' rates among the pairs of brokers that copy, and notes each broker's share.
-func (r *Rates) divideRates(now time.Time, copies []*Copy) (flows []flow) {
-	// ShareBandwidth identifies a broker by its index in these two lists.
-	var ids []state.BrokerID
-	var rates []float64
-	indexes := map[state.BrokerID]int32{}
-	indexOf := func(id state.BrokerID) int32 {
-		if _, known := indexes[id]; !known {
-			r.noteCopying(now, id)
-			indexes[id] = int32(len(ids))
-			ids = append(ids, id)
-			rates = append(rates, r.rateOf(r.brokers[id]))
-		}
-		return indexes[id]
-	}
-	var pairs []*schedule.Flow
-	isStarting := map[state.BrokerID]bool{}
-	hasPair := map[schedule.Flow]bool{}
+// pairsOf returns each pair of brokers that copy, and the brokers that have a pending copy. It leaves out copies
+// without a leader, and stalled receivers.
+func pairsOf(copies []*Copy) (pairs []brokerPair, hasPendingCopy map[state.BrokerID]bool) {
+	hasPendingCopy = map[state.BrokerID]bool{}
+	hasPair := map[brokerPair]bool{}
 	for _, c := range copies {
 		if c.Leader == state.NoLeader {
 			continue
 		}
 		for _, to := range state.Without(c.Receivers, c.Stalled) {
 			if c.Pending {
-				isStarting[c.Leader], isStarting[to] = true, true
+				hasPendingCopy[c.Leader], hasPendingCopy[to] = true, true
 			}
-			if pair := (schedule.Flow{From: indexOf(c.Leader), To: indexOf(to)}); !hasPair[pair] {
+			if pair := (brokerPair{from: c.Leader, to: to}); !hasPair[pair] {
 				hasPair[pair] = true
-				pairs = append(pairs, &pair)
+				pairs = append(pairs, pair)
 			}
 		}
 	}
-	schedule.ShareBandwidth(pairs, rates, rates) // A broker has the same rate for receiving and for sending.
+	return pairs, hasPendingCopy
+}
+
+// divideRates divides the brokers' rates among the pairs of brokers that copy.
+func (r *Rates) divideRates(pairs []brokerPair) (flows []flow) {
+	var rates []float64 // ShareBandwidth identifies a broker by its index in this list.
+	indexes := map[state.BrokerID]int32{}
+	var indexed []*schedule.Flow
+	for _, pair := range pairs {
+		for _, id := range []state.BrokerID{pair.from, pair.to} {
+			if _, known := indexes[id]; !known {
+				indexes[id] = int32(len(rates))
+				rates = append(rates, r.rateOf(r.brokers[id]))
+			}
+		}
+		indexed = append(indexed, &schedule.Flow{From: indexes[pair.from], To: indexes[pair.to]})
+	}
+	schedule.ShareBandwidth(indexed, rates, rates) // A broker has the same rate for receiving and for sending.
+	for i, pair := range pairs {
+		flows = append(flows, flow{brokerPair: pair, rate: indexed[i].Rate})
+	}
+	return flows
+}
+
+// noteShares sets each broker's share, isBottleneck and waitsForPeer.
+func (r *Rates) noteShares(flows []flow, hasPendingCopy map[state.BrokerID]bool) {
 	sent := map[state.BrokerID]float64{}
 	received := map[state.BrokerID]float64{}
-	for _, pair := range pairs {
-		f := flow{from: ids[pair.From], to: ids[pair.To], rate: pair.Rate}
-		flows = append(flows, f)
+	for _, f := range flows {
 		sent[f.from] += f.rate
 		received[f.to] += f.rate
 	}
 	for id, b := range r.brokers {
 		b.share = max(sent[id], received[id])
 		b.isBottleneck = b.share >= 0.9*b.rate
-		// Do not update waitsForPeer while the broker has a pending copy. The flag allows the broker a second copy (see
-		// SingleCopyRate). But the share counts pending copies too, so the second copy could clear the flag and then
-		// not be allowed to start.
-		if !isStarting[id] {
+		// A broker that waits for a slower peer may start a second copy (see SingleCopyRate). That copy raises the
+		// share while it is still pending. So keep waitsForPeer until the copy has started, or it would block itself.
+		if !hasPendingCopy[id] {
 			isUnderused := b.share > 0 && b.share < b.rate/2
 			b.waitsForPeer = isUnderused && b.isCalm()
 		}
 	}
-	return flows
 }
 
 // limitToSenders protects senders that have no throttle of their own. It lowers the demand of each receiver
@@ -277,11 +301,16 @@ func (r *Rates) NoteCopied(at time.Time, bytes map[temporary.Key]int64) {
 // throughput returns the bytes per second that a broker has received, sent or moved between log dirs, whichever is
 // highest. It covers a span that ends with the last measurement. It returns false if that rate is unknown.
 func (r *Rates) throughput(id state.BrokerID, span time.Duration) (fastest float64, known bool) {
-	names := []string{state.FollowerRate, state.LeaderRate}
-	if b := r.brokers[id]; b.movesLogDir && b.share == 0 { // it copies nothing to or from other brokers
+	b := r.brokers[id]
+	copiesWithPeers := b.share != 0
+	var names []string
+	switch {
+	case b.movesLogDir && copiesWithPeers:
+		names = []string{state.FollowerRate, state.LeaderRate, state.LogDirRate}
+	case b.movesLogDir:
 		names = []string{state.LogDirRate}
-	} else if b.movesLogDir {
-		names = append(names, state.LogDirRate)
+	default:
+		names = []string{state.FollowerRate, state.LeaderRate}
 	}
 	for _, name := range names {
 		q := r.quotas[temporary.BrokerKey(id, name)]
@@ -315,6 +344,7 @@ func (r *Rates) achieved(now time.Time, id state.BrokerID) float64 {
 }
 
 // noteCopying notes that a broker takes part in a copy. A broker's first copy starts at the rate r.usual.
+// Call it before updating share or movesLogDir, because their old values show whether the broker was idle.
 func (r *Rates) noteCopying(now time.Time, id state.BrokerID) {
 	b := r.broker(id)
 	if r.began.IsZero() {

@@ -67,9 +67,11 @@ func Make(r Request) *Document {
 	if live := r.live(); live != nil {
 		existing = replicasOf(live)
 		d.Existing = len(live.Partitions)
+		// Kafka gives new partitions as many replicas as partition 0 has now, even in the middle of a move.
 		d.RF = len(live.Partitions[0].Replicas)
 	}
 	ballast := placeByBallast(&r, d, existing)
+	ballastHasPlacement := len(d.Diagnostics) == 0 // placeByBallast puts its errors there.
 	kafka, err := placeByKafka(&r, d, existing)
 	if err != nil {
 		d.Refused = err.Error()
@@ -95,7 +97,6 @@ func Make(r Request) *Document {
 	if kafkaHasPlacement {
 		d.Kafka = figures(&r, d, kafka)
 	}
-	ballastHasPlacement := len(d.Diagnostics) == 0
 	if ballastHasPlacement {
 		d.Ballast = figures(&r, d, ballast)
 	}
@@ -109,7 +110,7 @@ func Make(r Request) *Document {
 func placeByBallast(r *Request, d *Document, existing replicas) replicas {
 	t := r.Topic
 	t.Config = map[string]string{}
-	if isNew := existing == nil; isNew {
+	if existing == nil { // The topic is new.
 		t.Config[state.MinISRConfig] = "1" // Any valid min ISR gives the same placement.
 	} else {
 		t.ReplicationFactor = 0 // The topic keeps its live replication factor and configs.

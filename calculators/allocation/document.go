@@ -30,7 +30,7 @@ type Document struct {
 	Tool      string `json:"tool"`
 	ClusterID string `json:"cluster_id,omitempty"`
 	Topic     string `json:"topic"`
-	// Existing is the current number of partitions, which is 0 for a new topic.
+	// Existing is the current number of partitions, which is 0 for a new topic. Partitions is the new total.
 	Existing   int `json:"partitions_before"`
 	Partitions int `json:"partitions"`
 	// RF is the replication factor that Kafka gives the new partitions.
@@ -100,8 +100,9 @@ type Figures struct {
 	// UnevenRacks counts the new partitions that are not spread evenly over the racks. It is nil if
 	// a rack is unknown.
 	UnevenRacks *int `json:"partitions_uneven_over_racks,omitempty"`
-	Dead        int  `json:"replicas_on_dead_brokers"`
-	Draining    int  `json:"replicas_on_draining_brokers"`
+	// Dead and Draining count the replicas on dead and on draining brokers.
+	Dead     int `json:"replicas_on_dead_brokers"`
+	Draining int `json:"replicas_on_draining_brokers"`
 	// Outside counts the replicas on live brokers that are neither eligible nor draining.
 	Outside int `json:"replicas_outside_the_rules"`
 	// AllReplicas and AllLeaders are like Replicas and Leaders, but include the other topics. They
@@ -113,8 +114,8 @@ type Figures struct {
 // Draws summarizes many random placements by Kafka's allocator.
 type Draws struct {
 	Count int `json:"count"`
-	// MostReplicas says how many replicas the fullest broker has, in the best draw and in the worst one.
-	// MostLeaders is the same for leaders.
+	// MostReplicas is the range, over all draws, of the number of replicas on the fullest broker. For example, 4 to 6
+	// means 4 in the best draw and 6 in the worst. MostLeaders is the same for leaders.
 	MostReplicas Span `json:"most_replicas_per_broker"`
 	MostLeaders  Span `json:"most_leaders_per_broker"`
 	// EvenLeaders counts the draws in which the brokers' numbers of leaders differ by at most one.

@@ -28,7 +28,8 @@ func loadsOf(partitions replicas) map[state.BrokerID]Load {
 // figures returns how even a placement is. The placement has the existing partitions, followed by the new ones.
 func figures(r *Request, d *Document, placement replicas) *Figures {
 	f := measureBalance(d.Brokers, loadsOf(placement))
-	newPartitions := placement[d.Existing:]
+	existingCount := d.Existing
+	newPartitions := placement[existingCount:]
 	f.UnevenRacks = unevenRacks(d.Brokers, newPartitions, r.Desired.Sites.Of)
 	var others replicas
 	for i := range r.Snapshot.Topics {
@@ -50,15 +51,15 @@ func measureBalance(brokers []Broker, loads map[state.BrokerID]Load) *Figures {
 	f := &Figures{}
 	totalWeight := 0
 	totalReplicas := 0
-	var replicas, leaders []int
+	var replicaCounts, leaderCounts []int
 	for _, b := range brokers {
 		load := loads[b.ID]
 		switch {
 		case b.Eligible:
 			totalWeight += b.Weight
 			totalReplicas += load.Replicas
-			replicas = append(replicas, load.Replicas)
-			leaders = append(leaders, load.Leaders)
+			replicaCounts = append(replicaCounts, load.Replicas)
+			leaderCounts = append(leaderCounts, load.Leaders)
 			if load.Replicas == 0 {
 				f.Unused++
 			}
@@ -70,8 +71,8 @@ func measureBalance(brokers []Broker, loads map[state.BrokerID]Load) *Figures {
 			f.Outside += load.Replicas
 		}
 	}
-	f.Replicas = spanOf(replicas)
-	f.Leaders = spanOf(leaders)
+	f.Replicas = spanOf(replicaCounts)
+	f.Leaders = spanOf(leaderCounts)
 	for _, b := range brokers {
 		if b.Eligible {
 			share := float64(totalReplicas*b.Weight) / float64(totalWeight)
@@ -89,7 +90,7 @@ func spanOf(list []int) Span {
 }
 
 // unevenRacks counts the partitions with too few or too many replicas in a rack or a site. It
-// returns nil if an eligible broker has no rack.
+// returns nil if an eligible broker has no rack, or if no broker is eligible.
 func unevenRacks(brokers []Broker, partitions replicas, siteOf func(rack string) string) *int {
 	rackOf := map[state.BrokerID]string{}
 	racks := map[string]bool{}

@@ -14,28 +14,31 @@ import (
 func placeByKafka(r *Request, d *Document, existing replicas) (replicas, error) {
 	var added replicas
 	var err error
-	var placeAtRandom func(draw int) (replicas, error) // It stays nil if every draw would be the same.
 	if r.Allocator == Striped {
 		d.Seed = &r.Seed
 		added, err = striped(r, d, r.Seed)
-		placeAtRandom = func(draw int) (replicas, error) { return striped(r, d, r.Seed+int64(draw)) }
 	} else {
 		d.Start = cmp.Or(r.Start, defaultStart(r))
 		d.Shift = cmp.Or(r.Shift, d.Start)
 		added, err = classic(r, d, *d.Start, *d.Shift)
-		if existing == nil { // The classic allocator is random only for a new topic.
-			placeAtRandom = func(draw int) (replicas, error) {
-				n := len(liveBrokers(r))
-				source := rand.New(rand.NewPCG(0, uint64(draw)))
-				start, shift := source.IntN(n), source.IntN(n)
-				return classic(r, d, start, shift)
-			}
-		}
 	}
-	if err == nil && placeAtRandom != nil && r.Draws > 0 {
-		d.Draws = summarizeDraws(d.Brokers, existing, r.Draws, placeAtRandom)
+	isRandom := r.Allocator == Striped || existing == nil // The classic allocator is random only for a new topic.
+	if err == nil && isRandom && r.Draws > 0 {
+		place := func(draw int) (replicas, error) { return drawPlacement(r, d, draw) }
+		d.Draws = summarizeDraws(d.Brokers, existing, r.Draws, place)
 	}
 	return slices.Concat(existing, added), err
+}
+
+// drawPlacement returns one random placement of the new partitions. The number of the draw seeds the random choices.
+func drawPlacement(r *Request, d *Document, draw int) (replicas, error) {
+	if r.Allocator == Striped {
+		return striped(r, d, r.Seed+int64(draw))
+	}
+	n := len(liveBrokers(r))
+	source := rand.New(rand.NewPCG(0, uint64(draw)))
+	start, shift := source.IntN(n), source.IntN(n)
+	return classic(r, d, start, shift)
 }
 
 // summarizeDraws makes n random placements with the given function, and returns how even they are.

@@ -24,6 +24,7 @@ func notes(r *Request, d *Document, existing, placedByBallast replicas) []string
 				d.Existing)
 		}
 		if first := &live.Partitions[0]; first.InFlight() {
+			// d.RF is the length of partition 0's replica list. During a move, that list has old and new replicas.
 			note("Partition 0 is moving. Kafka would give new partitions %d replicas, as partition 0 has during the move. "+
 				"ballast waits for the move and gives them %d.", d.RF, len(first.Target()))
 		}

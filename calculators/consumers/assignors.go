@@ -50,9 +50,9 @@ func assign(a Assignor, members []member, s *state.Snapshot) (_ Assignment, reba
 // assignors, it returns the index of the owner of each partition.
 func (g *indexedGroup) rangeAssign() []int {
 	owners := g.unowned()
-	turns := g.memberOrder()
+	order := g.memberOrder()
 	for t := range g.topics {
-		subscribers := slices.DeleteFunc(slices.Clone(turns), func(m int) bool { return !g.subscribes[m][t] })
+		subscribers := slices.DeleteFunc(slices.Clone(order), func(m int) bool { return !g.subscribes[m][t] })
 		n := g.partitionCount(t)
 		p := g.first[t]
 		for i, m := range subscribers {
@@ -135,7 +135,7 @@ const maxRebalances = 20
 func (g *indexedGroup) cooperative() (owners []int, rebalances int) {
 	for rebalances = 1; ; rebalances++ {
 		owners = g.sticky()
-		again := g.revokesAny(owners)
+		again := g.revokesAny(owners) // This must come first, because withhold changes owners.
 		g.withhold(owners)
 		if !again || rebalances == maxRebalances {
 			return owners, rebalances
@@ -176,7 +176,7 @@ func (g *indexedGroup) withhold(owners []int) {
 		// algorithms differ in which claimant they accept as the present owner.
 		var keepsOwner bool
 		if sameSubscriptions {
-			keepsOwner = owners[p] == g.presentOwners[p] // only the latest claimant
+			keepsOwner = owners[p] == g.presentOwners[p] // only the latest claimant, and nobody after a tie
 		} else {
 			keepsOwner = slices.Contains(claimants, owners[p]) // any claimant
 		}

@@ -9,7 +9,7 @@ import (
 // Forecast says which partitions the members of a group get from an assignor at the next rebalance.
 type Forecast struct {
 	Assignor Assignor `json:"assignor"`
-	// Own means that the group really uses this assignor.
+	// Own means that the group really uses this assignor. Predict leaves it false, for the caller to set.
 	Own bool `json:"own"`
 	// Rebalances is how many rebalances it takes to reach the result. cooperative-sticky needs a second one to
 	// move partitions.

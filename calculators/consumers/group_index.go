@@ -51,7 +51,8 @@ func newGroup(members []member, s *state.Snapshot) *indexedGroup {
 		g.topics = append(g.topics, m.Topics...)
 	}
 	slices.Sort(g.topics)
-	g.topics = slices.DeleteFunc(slices.Compact(g.topics), func(name string) bool { return s.Topic(name) == nil })
+	g.topics = slices.Compact(g.topics)
+	g.topics = slices.DeleteFunc(g.topics, func(name string) bool { return s.Topic(name) == nil })
 	for t, name := range g.topics {
 		for range s.Topic(name).Partitions {
 			g.topicOf = append(g.topicOf, t)

@@ -27,8 +27,8 @@ type Cluster interface {
 //   - With a plan and no globs, it keeps a group if the plan can affect it, or if it has unassigned partitions.
 //   - With neither, it keeps all groups.
 //
-// The result missed is true if a group that was asked for by its exact name could not be read. ReadGroups fails if the
-// groups cannot be listed or described at all.
+// It returns true if globs has the exact name of a group that could not be read. It fails if the groups cannot be
+// listed or described at all.
 func (r *Reading) ReadGroups(ctx context.Context, client Cluster, globs []string) (missed bool, err error) {
 	resizedTopics := resized(r.Before, r.After)
 	listed, unread, err := client.ListGroups(ctx)
@@ -49,14 +49,7 @@ func (r *Reading) ReadGroups(ctx context.Context, client Cluster, globs []string
 	for i := range groups {
 		g := &groups[i]
 		isDescribed := errs[i] == nil
-		var mayChange bool // The group's assignment may change at its next rebalance.
-		if isDescribed {
-			mayReadResized := len(resizedTopics) > 0 && isAffected(g, resizedTopics)
-			mayChange = mayReadResized || hasUnassigned(g, r.Before)
-		} else {
-			mayChange = len(resizedTopics) > 0 // Its subscriptions are unknown, so it may read any topic.
-		}
-		if skipsUnchanged && !mayChange {
+		if skipsUnchanged && !assignmentMayChange(g, isDescribed, resizedTopics, r.Before) {
 			continue
 		}
 		isAskedForByName := slices.Contains(globs, g.Name)
@@ -67,6 +60,15 @@ func (r *Reading) ReadGroups(ctx context.Context, client Cluster, globs []string
 		r.Errors = append(r.Errors, explainUnread(g.Name, errs[i], listed))
 	}
 	return missed, nil
+}
+
+// assignmentMayChange reports whether a group's assignment may change at its next rebalance.
+func assignmentMayChange(g *state.Group, isDescribed bool, resizedTopics []Topic, before *state.Snapshot) bool {
+	if !isDescribed {
+		return len(resizedTopics) > 0 // The group's subscriptions are unknown, so it may read any topic.
+	}
+	mayReadResized := len(resizedTopics) > 0 && isAffected(g, resizedTopics)
+	return mayReadResized || hasUnassigned(g, before)
 }
 
 // matchGroups returns the listed groups that match globs, or all of them if there are no globs. A

@@ -61,7 +61,7 @@ func Make(r *Reading) *Document {
 }
 
 // describe fills in a group and its forecasts.
-func (r *Reading) describe(out *Group, g state.Group, resized []Topic) {
+func (r *Reading) describe(out *Group, g state.Group, changedTopics []Topic) {
 	out.Type = g.Type
 	out.ProtocolType = g.ProtocolType
 	out.State = g.State
@@ -86,12 +86,12 @@ func (r *Reading) describe(out *Group, g state.Group, resized []Topic) {
 	now := spreadOf(Present(&g))
 	out.Now = &now
 	out.Unassigned, out.Missing = unassigned(&g, r.Before)
-	r.predict(out, &g, resized)
+	r.predict(out, &g, changedTopics)
 }
 
 // predict adds the requested forecasts and the advice to the group's entry in the document. If a
 // forecast is impossible, it adds a note that says why.
-func (r *Reading) predict(out *Group, g *state.Group, resized []Topic) {
+func (r *Reading) predict(out *Group, g *state.Group, changedTopics []Topic) {
 	own, whyUnknown := ownAssignor(g)
 	assignors := r.Assignors
 	if assignors == nil {
@@ -101,8 +101,7 @@ func (r *Reading) predict(out *Group, g *state.Group, resized []Topic) {
 			assignors = []Assignor{own}
 		}
 	}
-	// The advice is based on the forecast for the group's own assignor, or else on the present assignment.
-	spread := *out.Now
+	spreadForAdvice := *out.Now // A forecast for the group's own assignor replaces this value.
 	for _, a := range assignors {
 		if why := whyAssignorIsUnpredictable(a, g, r.After); why != "" {
 			if !slices.Contains(out.Notes, why) {
@@ -113,7 +112,7 @@ func (r *Reading) predict(out *Group, g *state.Group, resized []Topic) {
 		f := Predict(a, g, r.After)
 		f.Own = a == own
 		if f.Own {
-			spread = f.After
+			spreadForAdvice = f.After
 		}
 		out.Forecasts = append(out.Forecasts, *f)
 	}
@@ -123,7 +122,7 @@ func (r *Reading) predict(out *Group, g *state.Group, resized []Topic) {
 			"Only static members keep their partitions across that restart.")
 	}
 	var deleted []string
-	for _, t := range resized {
+	for _, t := range changedTopics {
 		if isDeleted := t.After == 0; isDeleted && reads(g, t.Topic) {
 			deleted = append(deleted, t.Topic)
 		}
@@ -133,7 +132,7 @@ func (r *Reading) predict(out *Group, g *state.Group, resized []Topic) {
 		note := "Members still read topics that the plan deletes: " + names + ". Stop or change them first."
 		out.Notes = append(out.Notes, note)
 	}
-	out.Advice = advice(g, own, spread)
+	out.Advice = advice(g, own, spreadForAdvice)
 }
 
 // reads reports whether a member subscribes to a topic, or has a partition of it.

@@ -60,5 +60,6 @@ func racksMatter(
 			fewestRacksOfPartition = min(fewestRacksOfPartition, len(racks))
 		}
 	}
-	return hasMemberInUsedRack && fewestRacksOfPartition < len(usedRacks)
+	somePartitionLacksUsedRack := fewestRacksOfPartition < len(usedRacks)
+	return hasMemberInUsedRack && somePartitionLacksUsedRack
 }

@@ -65,10 +65,11 @@ func (s *equalShares) keep(m int, owned []int) {
 		kept = s.maxQuota
 		s.extras--
 		if s.extras == 0 {
-			s.atMin = nil // All extra partitions are taken, so no other member can get one.
+			s.atMin = nil // The members that waited for an extra partition cannot get one now.
 		}
 	case len(owned) == s.minQuota && s.extras > 0:
 		s.atMin = append(s.atMin, m)
+	default: // No extra partition is left, so the member ends with minQuota partitions.
 	}
 	for _, p := range owned[:kept] {
 		s.give(p, m)
@@ -88,7 +89,7 @@ func (s *equalShares) fill() {
 		if owner != nobody {
 			continue
 		}
-		if len(s.belowMin) == 0 {
+		if len(s.belowMin) == 0 { // Only extra partitions are left, and atMin has a member for each.
 			s.give(p, s.atMin[0])
 			s.atMin = s.atMin[1:]
 			continue

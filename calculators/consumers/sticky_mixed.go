@@ -5,12 +5,12 @@ import (
 	"slices"
 )
 
-// mixedShares computes the sticky assignment for members that subscribe to different topics.
-type mixedShares struct {
+// mixedAssignor computes the sticky assignment for members that subscribe to different topics.
+type mixedAssignor struct {
 	*indexedGroup
 	// owners[p] is the member that gets partition p.
 	owners []int
-	// initial is a copy of the field owners from before evenOut moved any partition.
+	// initial[p] is the owner of p once every partition has one, and before evenOut moves any.
 	initial []int
 	// count[m] is how many partitions member m has.
 	count []int
@@ -20,7 +20,7 @@ type mixedShares struct {
 // an owner goes to its least loaded subscriber. Partitions then move as long as that makes the members' loads
 // more even.
 func (g *indexedGroup) stickyMixed() []int {
-	s := &mixedShares{indexedGroup: g, owners: slices.Clone(g.presentOwners), count: make([]int, len(g.members))}
+	s := &mixedAssignor{indexedGroup: g, owners: slices.Clone(g.presentOwners), count: make([]int, len(g.members))}
 	// A member loses its partitions of the topics that it no longer subscribes to.
 	someUnsubscribed := false
 	for p, m := range s.owners {
@@ -55,7 +55,7 @@ func (g *indexedGroup) stickyMixed() []int {
 }
 
 // mostConstrainedFirst returns all partitions, those of topics with fewest subscribers first.
-func (s *mixedShares) mostConstrainedFirst() []int {
+func (s *mixedAssignor) mostConstrainedFirst() []int {
 	all := make([]int, len(s.topicOf))
 	for p := range all {
 		all[p] = p
@@ -67,13 +67,13 @@ func (s *mixedShares) mostConstrainedFirst() []int {
 }
 
 // leastLoaded returns the subscriber of a partition's topic with the fewest partitions.
-func (s *mixedShares) leastLoaded(p int) int {
+func (s *mixedAssignor) leastLoaded(p int) int {
 	return slices.MinFunc(s.subscribers[s.topicOf[p]], func(a, b int) int { return cmp.Compare(s.count[a], s.count[b]) })
 }
 
 // evenOut moves each listed partition to its least loaded subscriber, if its owner has at least two partitions more
 // than that subscriber. It repeats this until no partition moves.
-func (s *mixedShares) evenOut(list []int) {
+func (s *mixedAssignor) evenOut(list []int) {
 	for again := true; again; {
 		again = false
 		for _, p := range list {
@@ -87,8 +87,8 @@ func (s *mixedShares) evenOut(list []int) {
 
 // partitionToMove returns p, or a substitute for p that lets fewer partitions change their owner. Suppose that p
 // began at member A and should go to member B. If partition q of the same topic has already moved from B to A, then
-// q goes back to B instead, and p stays where it is.
-func (s *mixedShares) partitionToMove(p, to int) int {
+// q goes back to B instead. Partition p stays with its present owner, even if that is no longer A.
+func (s *mixedAssignor) partitionToMove(p, to int) int {
 	initialOwner := s.initial[p]
 	if initialOwner == to {
 		return p
@@ -104,7 +104,7 @@ func (s *mixedShares) partitionToMove(p, to int) int {
 }
 
 // move gives partition p to another member.
-func (s *mixedShares) move(p, to int) {
+func (s *mixedAssignor) move(p, to int) {
 	s.count[s.owners[p]]--
 	s.owners[p] = to
 	s.count[to]++

@@ -160,6 +160,7 @@ func (l *brokerLimit) check(in *Input, r *Report) Check {
 			c.Dead = m
 		}
 	}
+	// Whether a limit is known depends only on the broker, so an empty share is enough to find out.
 	hasUnknownLimit := func(b Broker) bool { return l.measure(&b, share{}) == nil }
 	switch {
 	case slices.ContainsFunc(in.Brokers, hasUnknownLimit):
@@ -173,13 +174,17 @@ func (l *brokerLimit) check(in *Input, r *Report) Check {
 // worst returns the measure of the broker that is nearest to its limit, or furthest above it. It returns nil
 // if no broker can be measured. The argument brokers is all of in.Brokers, or those that are left after a failure.
 func (l *brokerLimit) worst(in *Input, r *Report, brokers []Broker) *Measure {
-	if in.RF > len(in.Brokers) { // The topic does not fit even with all brokers alive.
+	if clusterSize := len(in.Brokers); in.RF > clusterSize { // The topic does not fit even with all brokers alive.
 		return nil
 	}
 	rf := min(in.RF, len(brokers)) // If a failure leaves 2 brokers for RF 3, each partition keeps 2 replicas.
-	shares, ok := spread(brokers, evenDomains(brokers, rf), r.Partitions, rf)
+	var shares []share
+	ok := false
+	if in.Spread {
+		shares, ok = spread(brokers, evenDomains(brokers, rf), r.Partitions, rf)
+	}
 	// Ignore the racks if the topic is not spread over them, or if a rack has too few brokers for an even spread.
-	if !in.Spread || !ok {
+	if !ok {
 		shares, ok = spread(brokers, oneDomain(brokers, rf), r.Partitions, rf)
 	}
 	if !ok {

@@ -31,10 +31,11 @@ func (r *Report) countPartitions(in *Input) {
 //
 // The goal is that every broker leads exactly its share. With 6 equal brokers, the step is 6, so a need for 20
 // partitions gives 24. With different weights, the step comes from weightUnits. If the topic needs less than one
-// step, the step is the number of racks instead, so that at least the racks have equal numbers of leaders.
+// step and in.Spread is set, the step is the number of racks instead, so that at least the racks have equal numbers
+// of leaders. A step given in in.Multiple overrides all of these.
 func multiple(in *Input, r *Report) (int, MultipleOf) {
 	units := weightUnits(in.Brokers)
-	hasEqualWeights := units == r.Brokers
+	hasEqualWeights := units == r.Brokers // Only equal weights give every broker exactly one unit.
 	switch {
 	case in.Multiple > 0:
 		return in.Multiple, OfGiven

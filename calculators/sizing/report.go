@@ -123,15 +123,16 @@ const (
 	OfNothing MultipleOf = "nothing"
 )
 
-// Check compares a figure with its limit. Alive has the result with all brokers alive. Dead has the result
-// after one broker has failed and its replicas have moved to the others.
+// Check compares a figure with its limit.
 type Check struct {
 	// Code names the limit, such as "disk". checks.go has all codes.
-	Code    string   `json:"code"`
-	Unit    Unit     `json:"unit"`
-	Verdict Verdict  `json:"verdict"`
-	Alive   *Measure `json:"all_alive,omitempty"`
-	Dead    *Measure `json:"one_dead,omitempty"`
+	Code    string  `json:"code"`
+	Unit    Unit    `json:"unit"`
+	Verdict Verdict `json:"verdict"`
+	// Alive is the figure while all brokers are alive.
+	Alive *Measure `json:"all_alive,omitempty"`
+	// Dead is the figure after one broker has failed and its replicas have moved to the others.
+	Dead *Measure `json:"one_dead,omitempty"`
 	// Unchecked says why the check is missing or incomplete, or is "".
 	Unchecked string `json:"unchecked,omitempty"`
 }
@@ -174,7 +175,7 @@ type Measure struct {
 const (
 	MaxPartitions        = 1_000_000
 	MaxGrowth            = 1000
-	MaxHeadroom          = 99 // It limits NetworkHeadroom, a percentage.
+	MaxNetworkHeadroom   = 99 // This is a percentage.
 	MaxReplicationFactor = math.MaxInt16
 )
 

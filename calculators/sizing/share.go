@@ -67,11 +67,14 @@ func countRacks(brokers []Broker) int {
 	return len(racks)
 }
 
+// A level is a number of replicas per unit of broker weight. At 5 replicas per unit, a broker with weight 2 holds 10.
+// Levels need fractions, so they are stored multiplied by levelScale: levelScale/2 stands for half a replica per unit.
+const levelScale = 1 << 16
+
 // spread returns the share of each broker in an even placement. A broker gets at most one replica of a
 // partition, and each domain stays within its bound. It returns false if that is impossible.
 //
 // The method is water-filling: all brokers are filled to the same level, and the level rises until all replicas fit.
-// A level is a number of replicas per unit of weight. At 5 replicas per unit, a broker with weight 2 holds 10.
 // A domain stops filling when it reaches its maximum, so its brokers can end at a lower level than the others.
 func spread(brokers []Broker, cluster domain, partitionCount, rf int) ([]share, bool) {
 	partitions := int64(partitionCount)
@@ -90,10 +93,11 @@ func spread(brokers []Broker, cluster domain, partitionCount, rf int) ([]share, 
 	out := make([]share, len(brokers))
 	for i, replicas := range cluster.fill(brokers, totalReplicas, partitions) {
 		shareByWeight := func(total int64) int64 { return ceilDiv(total*weight(brokers[i]), totalWeight) }
-		// With different weights, fill can round a share of 4.2 replicas down to 4. A real placement can give the
-		// broker 5, so count 5. A gap of more than one replica is not just rounding, so it is not corrected.
+		// With different weights, fill can round a share of 4.2 replicas down to 4, but a real placement can give the
+		// broker 5. A gap of more than one replica does not come from rounding, and stays.
 		roundedUp := min(partitions, shareByWeight(totalReplicas))
-		if weightsDiffer && roundedUp == replicas+1 {
+		wasRoundedDown := weightsDiffer && roundedUp == replicas+1
+		if wasRoundedDown {
 			replicas = roundedUp
 		}
 		leaders := min(replicas, shareByWeight(partitions))
@@ -102,7 +106,8 @@ func spread(brokers []Broker, cluster domain, partitionCount, rf int) ([]share, 
 	return out, true
 }
 
-// fill divides an amount of replicas among the brokers of a domain. It returns the number of replicas by broker index.
+// fill returns the replicas of each broker, by index, at the lowest level at which a domain holds an amount of
+// replicas. The sum can exceed the amount: for 10 replicas, three equal brokers get 4 each.
 func (d domain) fill(brokers []Broker, amount, partitions int64) map[int]int64 {
 	level := lowestLevel(partitions, func(level int64) bool {
 		n, reachesMin := d.capacity(brokers, level, partitions)
@@ -110,7 +115,7 @@ func (d domain) fill(brokers []Broker, amount, partitions int64) map[int]int64 {
 	})
 	replicas := map[int]int64{}
 	for _, part := range d.parts {
-		// A part that is at its maximum needs a lower level, so each part finds its own.
+		// The part's maximum can cap partAmount. Its brokers then stay below this level, so fill the part separately.
 		partAmount, _ := part.capacity(brokers, level, partitions)
 		maps.Copy(replicas, part.fill(brokers, partAmount, partitions))
 	}
@@ -121,10 +126,6 @@ func (d domain) fill(brokers []Broker, amount, partitions int64) map[int]int64 {
 }
 
 func weight(b Broker) int64 { return int64(max(1, b.Weight)) }
-
-// levelScale is the level that stands for one replica per unit of weight, so levelScale/2 stands for half a replica.
-// Levels need fractions: a broker with weight 100 and 5 replicas has 0.05 replicas per unit.
-const levelScale = 1 << 16
 
 // replicasAt returns how many replicas a broker holds at a level. It rounds to the nearest number, as the
 // Sainte-Laguë method of apportionment does.

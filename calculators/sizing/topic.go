@@ -58,17 +58,16 @@ func completeInput(in *Input, d *config.Desired, snap *state.Snapshot, t *config
 	}
 }
 
-// tallyReplicas adds a partition to the load of its brokers. A partition of the topic that is being sized adds its
-// bytes. Any other partition adds a replica.
+// tallyReplicas adds a partition to the load of its brokers.
 func tallyReplicas(byID map[state.BrokerID]*Broker, p *state.Partition, isSizedTopic bool) {
 	for _, id := range p.Target() {
 		switch b := byID[id]; {
 		case b == nil:
 			// The broker cannot hold the topic, so its load does not matter.
 		case isSizedTopic:
-			b.TopicBytes += p.Size.Bytes
+			b.TopicBytes += p.Size.Bytes // The topic can keep using this space.
 		default:
-			b.Replicas++
+			b.Replicas++ // Other topics count toward the broker's limit on replicas.
 		}
 	}
 }

@@ -15,7 +15,8 @@ import (
 
 func allocateCommand() *cli.Command {
 	striped, classic := string(allocation.Striped), string(allocation.Classic)
-	allocator := stringFlag("allocator", "compare with `ALLOCATOR`: striped (KRaft) or classic (ZooKeeper)")
+	allocatorFlag := withDefault(striped,
+		stringFlag("allocator", "compare with `ALLOCATOR`: striped (KRaft) or classic (ZooKeeper)"))
 	return &cli.Command{
 		Name:  "allocate",
 		Usage: "compare ballast's placement of partitions with Kafka's own",
@@ -32,7 +33,7 @@ func allocateCommand() *cli.Command {
 			intFlag("partitions", "give the topic `N` partitions in total (default: as declared)", 0),
 			between(1, math.MaxInt16,
 				intFlag("replication-factor", "give each partition `N` replicas (default: as declared, else 3)", 0)),
-			oneOf(withDefault(striped, allocator), striped, classic),
+			oneOf(allocatorFlag, striped, classic),
 			intFlag("seed", "use `N` as the random seed of striped (default: 0)", 0),
 			between(0, maxIndex,
 				intFlag("start-index",
@@ -146,13 +147,14 @@ func allocatedTopic(c *cli.Context, d *config.Desired, snap *state.Snapshot) (co
 				"New partitions get the same number of replicas as partition 0. Leave out -replication-factor.")
 		}
 	}
-	switch added := t.Partitions - existing; {
-	case t.Partitions == 0 && !c.IsSet("partitions"):
+	if t.Partitions == 0 && !c.IsSet("partitions") {
 		return t, fail("-partitions is missing", "Usage: %s", c.Command.UsageText)
-	case added < 1 && existing > 0:
+	}
+	if existing > 0 && t.Partitions <= existing {
 		return t, fail(fmt.Sprintf("Topic %q already has %s", t.Name, phrase.Count(existing, "partition")),
 			"-partitions is the new total. Use a larger number.")
-	case added < 1, added > maxNewPartitions:
+	}
+	if added := t.Partitions - existing; added < 1 || added > maxNewPartitions {
 		return t, fail(fmt.Sprintf("Cannot place %d partitions", added),
 			"Kafka accepts 1 to %d partitions in one request.", maxNewPartitions)
 	}

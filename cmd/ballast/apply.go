@@ -38,7 +38,7 @@ func applyCommand() *cli.Command {
 			"  ballast apply -resume\tcontinue a run that stopped\n" +
 			"  ballast apply -sandbox prod.json\trehearse on an embedded cluster",
 		Flags: writeFlags(
-			configFlag(),
+			configDirFlag(),
 			boolFlag("changed", "apply only what has changed in git"),
 			stringFlag("since", "start -changed from `COMMIT`, if a run asks for that"),
 			stringFlag("expect-digest", "refuse every plan except the one with `DIGEST`, sha256:…"),
@@ -65,7 +65,7 @@ func checkThrottle(text string) error {
 	return err
 }
 
-// Tests replace these functions, so that package checker can watch runs and rehearsals.
+// Tests replace these functions, so that the package "checker" can watch runs and rehearsals.
 var (
 	executePlan           = apply.Run
 	startRehearsalCluster = sandbox.Start
@@ -96,7 +96,8 @@ func runApply(c *cli.Context) error {
 	if result.Exit == apply.ExitRefused { // No run has started, so there is no result to log.
 		return exit(code)
 	}
-	result.Exit = code // With -changed, the command's exit code can differ from the run's.
+	// So far, result.Exit is the exit code of the run alone. The log needs the exit code of the whole command.
+	result.Exit = code
 	return exitWithResult(c, code, result)
 }
 
@@ -121,6 +122,7 @@ func applyRequest(c *cli.Context, file string) workflow.ApplyRequest {
 		Events:       events.Event,
 		StartCluster: startRehearsalCluster,
 		Execute: func(_ context.Context, o apply.Options) (apply.Result, error) {
+			// The run gets its context from runInterruptibly, because the first signal must not cancel that context.
 			return runInterruptibly(c, events, func(ctx context.Context) (apply.Result, error) {
 				o.Rate = rateFactors(ctx)
 				o.Events = warnOfLocalJournal(c, o.Events)
@@ -165,8 +167,8 @@ func showNewPlan(c *cli.Context, p *plans.Plan, notes merge.Notes) error {
 // otherwise still show the success of an earlier run. The plan can be nil.
 func endRefused(c *cli.Context, p *plans.Plan, reason error) error {
 	printError(c.App, reason)
-	// ErrShown only says that the errors are shown above, which is useless in a report. If the reason has no message
-	// besides that, the report points to the log instead.
+	// The text of ErrShown, "the errors are shown above", is useless in a report, so the report points to the log.
+	// But an error can wrap both ErrShown and a Failure. The report then keeps the message of the Failure.
 	_, hasOwnMessage := errors.AsType[*diag.Failure](reason)
 	if errors.Is(reason, diag.ErrShown) && !hasOwnMessage {
 		reason = fail("Cannot read the configuration or the cluster", "The log of this run has the errors.")

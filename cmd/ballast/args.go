@@ -32,8 +32,7 @@ func reorderArgs(app *cli.App, args []string) []string {
 	if command == nil {
 		return args
 	}
-	programAndCommand := slices.Clip(args[:2]) // With Clip, append copies the slice instead of overwriting args.
-	ordered := programAndCommand
+	ordered := []string{args[0], args[1]} // These are the program and the command.
 	var arguments []string
 	for rest := args[2:]; len(rest) > 0; {
 		arg := rest[0]
@@ -49,7 +48,7 @@ func reorderArgs(app *cli.App, args []string) []string {
 		arg = "-" + strings.TrimLeft(arg, "-")
 		if arg == "-h" || arg == "-help" {
 			// The arguments are dropped, because the library would treat them as help topics.
-			return append(programAndCommand, arg)
+			return []string{args[0], args[1], arg}
 		}
 		name, _, hasValue := strings.Cut(arg[1:], "=")
 		flag := findFlag(command, name)
@@ -192,6 +191,7 @@ func hintOr(kind habits.Kind, word, fallback string) string {
 // the flag's name. The errors begin like these:
 //
 //	invalid value "x" for flag -racks:
+//	invalid boolean value "x" for -json:
 //	could not parse "x" as int value from environment variable "BALLAST_RACKS" for flag racks:
 var invalidValue = regexp.MustCompile(
 	`(?s)^(invalid|could not parse) [a-z ]*("(?:[^"\\]|\\.)*") .*?for (?:flag )?-?([a-z-]+): `)
@@ -244,7 +244,7 @@ func unknownFlag(command *cli.Command, name string, inCommand bool) error {
 		names = append(names, f.Names()[0])
 	}
 	guess := phrase.DidYouMeanAs("-%s", name, names)
-	// A hint for this command's flag comes first, then a hint for the flag in any command, and then the guess.
+	// A general hint for the flag replaces the guess. A hint for the flag in this command replaces both.
 	hintForAnyCommand := hintOr(habits.Flag, name, guess)
 	hint := hintOr(habits.Flag, command.Name+" "+name, hintForAnyCommand)
 	return fail("`ballast "+command.Name+"` has no flag "+strconv.Quote("-"+name),

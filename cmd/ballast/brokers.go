@@ -63,8 +63,9 @@ func readBrokers(c *cli.Context) (*config.Loaded, *state.Snapshot, error) {
 		return config.Empty(), snap, err
 	case "snapshot":
 		if isDirGiven := c.NArg() > 0; isDirGiven && !files.HasConfiguration(pathArgument(c)) {
-			// The user named a directory without configuration files. Load it only to get the error that explains this.
-			return nil, nil, &diag.Failure{Diagnostic: config.Load(o.Dir, o.Config).Diagnostics[0]}
+			// A DIR that the user names must have configuration files. config.Load reports that they are missing.
+			missingFiles := config.Load(o.Dir, o.Config).Diagnostics[0]
+			return nil, nil, &diag.Failure{Diagnostic: missingFiles}
 		}
 	default:
 		// A snapshot from the environment must not override -bootstrap.

@@ -48,13 +48,14 @@ func runCancel(c *cli.Context) error {
 	if err := confirmCancel(c, cluster); err != nil {
 		return err
 	}
-	cancel := func(ctx context.Context, env apply.Env) (apply.CancelResult, error) {
+	cancelMoves := func(ctx context.Context, env apply.Env) (apply.CancelResult, error) {
 		return apply.Cancel(ctx, withStopTimeout(env), c.Bool("all"))
 	}
-	result, err := runOn(c, cluster, onlyWarnings(c), cancel)
+	result, err := runOn(c, cluster, onlyWarnings(c), cancelMoves)
 	if err != nil {
 		return err
 	}
+	// The cluster may have changed by now. So each step runs even if another fails, and the errors are printed last.
 	printErr := render.CancelResult(c.App.Writer, result, textOptions(c))
 	cancelledChanges, markErr := cluster.MarkCancelledChanges(context.WithoutCancel(c.Context))
 	listErr := render.CancelledChanges(c.App.ErrWriter, cancelledChanges, textOptions(c))
@@ -71,7 +72,7 @@ func confirmCancel(c *cli.Context, cluster *workflow.Cluster) error {
 	readBegan := time.Now()
 	moves, err := cluster.Client.Reassignments(c.Context)
 	// Go on if ballast lacks the right to list reassignments. apply.Cancel then cancels none of them, so only log
-	// dir moves need confirmation.
+	// dir moves need confirmation. With -all, apply.Cancel refuses to run.
 	if err != nil && !state.CauseOf(err).IsDenial() {
 		return workflow.ReadError(c.Context, err)
 	}
@@ -87,7 +88,7 @@ func confirmCancel(c *cli.Context, cluster *workflow.Cluster) error {
 	if len(moves)+len(dirMoves) == 0 {
 		// There is nothing to cancel yet. Ask anyway if another run could start moves before this command gets the lock.
 		mayBeLocked := holder != nil || holderErr != nil
-		waitsForLock := c.Duration("lock-timeout") > 0
+		waitsForLock := c.Duration("lock-timeout") > 0 // Another run can take the lock even if it is free now.
 		if mayBeLocked || waitsForLock {
 			return confirm(c, "No move is in progress. "+
 				"Stop the run that holds the lock, and cancel any moves that it starts in the meantime?")

@@ -68,13 +68,14 @@ func (f *commandFilter) endsMarker(c byte) bool {
 // advance records that c was written.
 func (f *commandFilter) advance(c byte) {
 	couldBeSpace := c <= ' ' || c > unicode.MaxASCII // A byte above ASCII can be part of a Unicode space.
-	isIndent := f.line == onlySpaces && couldBeSpace
 	switch {
 	case c == '\n' || c == '\r':
 		f.line = onlySpaces
 	case f.line == onlySpaces && c == ':':
 		f.line = spacesAndColon
-	case !isIndent:
+	case f.line == onlySpaces && couldBeSpace:
+		// The indentation continues.
+	default:
 		f.line = otherText
 	}
 

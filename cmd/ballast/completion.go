@@ -38,12 +38,14 @@ func completionCommand() *cli.Command {
 }
 
 // completeRequest is the hidden command with which the scripts ask for completions. Its first argument is the
-// partly typed word at the cursor. The other arguments are the words before the cursor, beginning with the
-// command.
+// partly typed word at the cursor. The other arguments are the words between "ballast" and that word.
 const completeRequest = "__complete"
 
 // completionScripts has a script for each shell. The scripts ask ballast for candidates, and complete file
 // names if it has none.
+//
+// By default, bash replaces only the text after the "=" in -format=js. So its script cuts "-format=" off the
+// candidates.
 var completionScripts = map[string]string{
 	"bash": `# bash completion for ballast
 _ballast() {
@@ -166,7 +168,7 @@ func flagValues(command *cli.Command, flag, prefix string, before []string) []ca
 
 // clusterLabels returns the cluster labels to offer for -cluster. It first tries each word of the command line as a
 // directory. If that finds no label, it tries the current directory, and then its subfolders. The subfolders help
-// because people usually type DIR last.
+// if the user has not typed DIR yet.
 func clusterLabels(words []string) []string {
 	var subfolders []string
 	// An error only means fewer candidates.
@@ -176,8 +178,13 @@ func clusterLabels(words []string) []string {
 			subfolders = append(subfolders, e.Name())
 		}
 	}
-	for _, dirs := range [][]string{words, {"."}, subfolders} {
-		if labels := slices.Concat(lists.Map(dirs, config.ClusterNames)...); len(labels) > 0 {
+	currentDir := []string{"."}
+	for _, dirs := range [][]string{words, currentDir, subfolders} {
+		var labels []string
+		for _, dir := range dirs {
+			labels = append(labels, config.ClusterNames(dir)...)
+		}
+		if len(labels) > 0 {
 			return lists.SortedUnique(labels)
 		}
 	}

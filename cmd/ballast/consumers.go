@@ -32,7 +32,7 @@ func consumersCommand() *cli.Command {
 				formatText, formatMarkdown, formatJSON),
 			jsonFlag(),
 			fullFlag(),
-			configFlag(),
+			configDirFlag(),
 		),
 		Action: runConsumers,
 	}

@@ -64,10 +64,11 @@ func runDrift(c *cli.Context) error {
 	}
 	includesTransient := c.String("include") != ""
 	hasTransient := len(r.Transient)+len(r.Leftovers)+len(r.Pending) > 0
+	hasOnlyTeamErrors := r.Errored && !r.Failed()
 	switch {
 	case r.Failed():
 		return exit(exitError)
-	case r.Errored: // All errors are in the files of teams. Any other error makes r.Failed true.
+	case hasOnlyTeamErrors:
 		return exit(exitChanges)
 	case r.Drifted, includesTransient && hasTransient:
 		return exit(exitChanges)

@@ -80,15 +80,17 @@ func confirmElections(
 	c *cli.Context, cluster *workflow.Cluster, snap *state.Snapshot, chosen map[string]bool, demoted []state.BrokerID,
 ) (int, error) {
 	// Each list has one line per partition. The preferred leader of a blocked partition is down or out of sync.
+	// The partitions in prefersDemoted need no election, because their preferred leader has leaders = false.
 	electable, blocked, prefersDemoted := render.Elections(snap, chosen, demoted)
 	if lines := slices.Concat(electable, blocked, prefersDemoted); len(lines) > 0 {
 		printNotice(c, "%s", phrase.Lines(lines, 20))
 	}
+	nothingToDo := len(electable) == 0 && len(blocked) == 0
 	switch {
-	case len(electable)+len(blocked) == 0 && len(prefersDemoted) > 0:
+	case nothingToDo && len(prefersDemoted) > 0:
 		_, err := fmt.Fprintln(c.App.Writer, "Every other partition is led by its preferred leader.")
 		return 0, err
-	case len(electable)+len(blocked) == 0:
+	case nothingToDo:
 		_, err := fmt.Fprintln(c.App.Writer, "Every partition is led by its preferred leader.")
 		return 0, err
 	case len(electable) == 0:

@@ -168,8 +168,8 @@ func jsonFlag() cli.Flag {
 		format := c.String("format")
 		asksForOtherFormat := format != "" && format != formatJSON
 		// If one flag is on the command line and the other comes from the environment, the command line wins.
-		commandLineDecides := overrides(c, "json", "format") || overrides(c, "format", "json")
-		if on && asksForOtherFormat && !commandLineDecides {
+		onlyOneIsOnCommandLine := given(c, "json") != given(c, "format")
+		if on && asksForOtherFormat && !onlyOneIsOnCommandLine {
 			return fail("-json and -format "+strconv.Quote(format)+" cannot be used together", "Leave out one of them.")
 		}
 		return nil
@@ -195,7 +195,7 @@ func maxSnapshotAgeFlag() cli.Flag {
 	return timeLimitFlag("max-snapshot-age", "refuse a snapshot older than `AGE`, such as 24h")
 }
 
-func configFlag() cli.Flag {
+func configDirFlag() cli.Flag {
 	return stringFlag("config", "read the configuration in `DIR` if a PLAN_FILE is given (default: .)")
 }
 
@@ -250,7 +250,7 @@ func prefixPattern(prefix string) string {
 func targets(c *cli.Context) []string {
 	var all []string
 	for _, value := range c.StringSlice("target") {
-		// Begin a new line at each known prefix: "topic.a, team.b" becomes "topic.a\nteam.b".
+		// Put each address with a known prefix on its own line: "topic.a, team.b" becomes "topic.a\nteam.b".
 		lines := nextTarget.ReplaceAllString(value, "\n$1")
 		for line := range strings.Lines(lines) {
 			canNamePrincipal := strings.Contains(line, ":")

@@ -70,7 +70,8 @@ func formatFile(c *cli.Context, file string) (ok bool, err error) {
 	}
 	after, diags := hclfile.Format(file, before)
 	if diag.HasErrors(diags) {
-		return false, hclfile.PrintDiagnostics(c.App.ErrWriter, diags, file, before, diagnosticOptions(c))
+		printErr := hclfile.PrintDiagnostics(c.App.ErrWriter, diags, file, before, diagnosticOptions(c))
+		return false, printErr
 	}
 	if bytes.Equal(before, after) {
 		return true, nil

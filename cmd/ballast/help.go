@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"slices"
@@ -76,9 +77,9 @@ func runHelp(c *cli.Context) error {
 func unknownHelpSubject(app *cli.App, name string) error {
 	commands := lists.Map(app.Commands, func(c *cli.Command) string { return c.Name })
 	guess := phrase.DidYouMeanAs("%q", name, slices.Concat(sectionNames(), commands, diag.WarningCodes()))
-	// A hint about a command comes first, then a hint about a block, and then the guess.
-	blockHintOrGuess := hintOr(habits.Name, name, guess)
-	hint := hintOr(habits.Command, name, blockHintOrGuess)
+	commandHint := hintOr(habits.Command, name, "")
+	blockHint := hintOr(habits.Name, name, "")
+	hint := cmp.Or(commandHint, blockHint, guess) // The hint is empty, or ends with a space.
 	return fail("Unknown command or block "+phrase.Quote(name),
 		"%s`ballast help` lists the commands. `ballast help language` lists the blocks.", hint)
 }
@@ -117,6 +118,7 @@ func printShortHelp(w io.Writer, c *cli.Command) error {
 	return err
 }
 
+// init replaces the cli library's output for help and for the version, and hides its help flag.
 func init() {
 	cli.HelpPrinter = func(w io.Writer, _ string, subject any) {
 		switch s := subject.(type) {

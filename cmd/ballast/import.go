@@ -6,7 +6,6 @@ import (
 	"github.com/dustin/go-humanize/english"
 	"github.com/urfave/cli/v2"
 
-	"ballast/cmd/ballast/internal/render"
 	"ballast/internal/phrase"
 	"ballast/state"
 	"ballast/workflow"
@@ -83,7 +82,13 @@ func runImport(c *cli.Context) error {
 // importedBlocks counts the blocks that were written, such as "3 topics and 1 quota". otherBlocks has the
 // count for each other block type.
 func importedBlocks(topics, principals int, otherBlocks map[string]int) string {
-	counts := render.NonEmpty(render.CountIfAny("%s", topics, "topic"), render.CountIfAny("%s", principals, "principal"))
+	var counts []string
+	if topics > 0 {
+		counts = append(counts, phrase.Count(topics, "topic"))
+	}
+	if principals > 0 {
+		counts = append(counts, phrase.Count(principals, "principal"))
+	}
 	for _, kind := range state.ValueKinds {
 		n := otherBlocks[kind.Block]
 		if n == 0 {

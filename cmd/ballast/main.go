@@ -38,7 +38,9 @@ func tuneGarbageCollection() {
 	// With the percentage off, only the memory limit can start a collection.
 	debug.SetGCPercent(off)
 	previousLimit := debug.SetMemoryLimit(firstCollectionAt)
-	garbage := new(*int) // Nothing keeps this object alive, so its cleanup runs after the first collection.
+	// Nothing keeps this object alive, so its cleanup runs after the first collection. The object needs a pointer
+	// field: the runtime packs tiny objects without pointers together, and their cleanups may never run.
+	garbage := &struct{ _ *int }{}
 	runtime.AddCleanup(garbage, func(limit int64) {
 		debug.SetGCPercent(percent)
 		debug.SetMemoryLimit(limit)
@@ -62,8 +64,8 @@ func collectMoreOftenIfHeapIsLarge() {
 	}
 }
 
-// saveMemoryInLargeRun checks the size of the heap twice: now, and when the run starts. To see the start, it wraps
-// the event handler next.
+// saveMemoryInLargeRun checks the size of the heap twice: now, and when the run starts. It returns an event
+// handler that makes the second check, and that passes each event on to the given handler.
 func saveMemoryInLargeRun(next func(event.Event)) func(event.Event) {
 	collectMoreOftenIfHeapIsLarge()
 	return func(e event.Event) {

@@ -26,7 +26,7 @@ const invocationKey = "invocation"
 const dialKey = "dial"
 
 // sampleIntervalKey is the key under which tests put a duration into cli.App.Metadata, to override
-// sampleInterval.
+// sampleInterval for one run of a command.
 const sampleIntervalKey = "sample interval"
 
 // sampleInterval is the default of workflow.Options.SampleInterval. Tests that use the real clock set it to 0.
@@ -64,7 +64,8 @@ func optionsOf(c *cli.Context, dir string) workflow.Options {
 		ThrottleFlag:   c.String("throttle"),
 		HasFlag:        func(command, flag string) bool { return findFlag(c.App.Command(command), flag) != nil },
 	}
-	o.Connect.Writes = findFlag(c.Command, "lock-timeout") != nil // Only commands that write take the lock.
+	takesLock := findFlag(c.Command, "lock-timeout") != nil
+	o.Connect.Writes = takesLock // Only commands that write take the lock.
 	o.Connect.Dial, _ = c.App.Metadata[dialKey].(func(context.Context, string, string) (net.Conn, error))
 	if interval, isSet := c.App.Metadata[sampleIntervalKey].(time.Duration); isSet {
 		o.SampleInterval = interval
@@ -72,8 +73,8 @@ func optionsOf(c *cli.Context, dir string) workflow.Options {
 	return o
 }
 
-// invocationOf returns the options and the configuration that the command has loaded. Both are empty until the
-// configuration is loaded.
+// invocationOf returns the options and the configuration that the command has loaded. Before that, it returns
+// an empty configuration in the current directory.
 func invocationOf(app *cli.App) workflow.Invocation {
 	if in, ok := app.Metadata[invocationKey].(workflow.Invocation); ok {
 		return in

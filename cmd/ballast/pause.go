@@ -16,8 +16,8 @@ import (
 const (
 	// defaultPause is the default of -for.
 	defaultPause = 4 * time.Hour
-	// stopTimeout is the default of -lock-timeout for pause, unpause and cancel. It is long enough to wait for a lock
-	// holder that has died, or that is still planning.
+	// stopTimeout is the default of -lock-timeout for pause, unpause and cancel. It is long enough for the lock of
+	// a dead process to expire, or for a running process to finish planning.
 	stopTimeout = 2 * time.Minute
 	// timeoutWithoutController limits how long `ballast pause` runs if no controller answers. The command still tries,
 	// because an existing journal can record the pause without a controller.
@@ -56,10 +56,9 @@ func runPause(c *cli.Context) error {
 	length := cmp.Or(c.Duration("for"), defaultPause)
 	lacksController := false
 	if c.IsSet("lock-timeout") {
-		// The flag shows that the user is willing to wait. So skip the quick check for a controller, and give a slow
-		// controller as much time as any other read.
-		const noSeparateLimit = 0
-		cluster.Client.LimitWaitForController(noSeparateLimit)
+		// With -lock-timeout, the user is willing to wait for a slow controller too. So skip the quick check.
+		const usualReadTimeout = 0
+		cluster.Client.LimitWaitForController(usualReadTimeout)
 	} else {
 		lacksController = !cluster.CheckController(c.Context)
 	}

@@ -14,6 +14,7 @@ import (
 	"ballast/cmd/ballast/internal/render/layout"
 	"ballast/config"
 	"ballast/config/diag"
+	"ballast/internal/lists"
 	"ballast/internal/phrase"
 	"ballast/planner"
 	"ballast/planner/plans"
@@ -61,7 +62,7 @@ func runPlan(c *cli.Context) error {
 	o := optionsOf(c, pathArgument(c))
 	explains := c.String("explain") != ""
 	var planned workflow.Planned
-	// checkExplain refuses -explain with the flag -base, but not with the variable BALLAST_BASE. Ignore that variable.
+	// The base can also come from the environment variable BALLAST_BASE. With -explain, that variable is ignored.
 	if base := c.String("base"); base != "" && !explains {
 		planned = workflow.Review(c.Context, o, base)
 	} else {
@@ -108,7 +109,11 @@ func planExit(c *cli.Context, p *plans.Plan) error {
 		return exit(exitError)
 	case !c.Bool("detailed-exitcode"):
 		return nil
-	case !p.Empty() || pullRequestEditsDeclarations || p.LeavesLostReplicas():
+	case !p.Empty():
+		return exit(exitChanges)
+	case pullRequestEditsDeclarations: // This counts even if the cluster already matches the new declarations.
+		return exit(exitChanges)
+	case p.LeavesLostReplicas(): // The plan is empty, but the cluster still differs from the files.
 		return exit(exitChanges)
 	case slices.ContainsFunc(p.Diagnostics, plans.HidesDifferences):
 		return fail("It is unknown whether there are changes",
@@ -127,8 +132,7 @@ func printNewPlan(c *cli.Context, p *plans.Plan) error {
 
 // printErrors prints the plan's errors on standard error.
 func printErrors(c *cli.Context, loaded *config.Loaded, p *plans.Plan) {
-	isWarning := func(d diag.Diagnostic) bool { return d.Severity != diag.SeverityError }
-	printWithSource(c, loaded, slices.DeleteFunc(slices.Clone(p.Diagnostics), isWarning))
+	printWithSource(c, loaded, lists.Filter(p.Diagnostics, diag.IsError))
 }
 
 // printWithSource prints diagnostics with their source lines. Without -full, it prints equal

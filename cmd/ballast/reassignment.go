@@ -74,7 +74,7 @@ func printPins(c *cli.Context, file string) error {
 	}
 	out, diags := hclfile.Format("pins.hcl", b.Bytes())
 	if len(diags) > 0 {
-		// Format refuses text that is too large for one file. Print it unformatted, so that the user can split it.
+		// Formatting can fail, for example if the text is too large for one file. The unformatted text is still useful.
 		out = b.Bytes()
 	}
 	_, err = c.App.Writer.Write(out)

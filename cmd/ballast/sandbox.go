@@ -94,8 +94,8 @@ func runSandbox(c *cli.Context) error {
 	}
 	defer box.Close()
 	// Without -link, sandbox.Start has chosen the speed of the links. Calculate it the same way, for the notice.
-	const withoutCopies = 0
-	link := cmp.Or(linkOf(c), box.WideLink(withoutCopies))
+	const copyRate = 0 // The default link is sized only for the traffic of clients.
+	link := cmp.Or(linkOf(c), box.WideLink(copyRate))
 	printNotice(c, "The sandbox is ready, with network links of %s/s. Press Ctrl-C to stop it.", phrase.Bytes(link))
 	fmt.Fprintln(c.App.Writer, strings.Join(box.Bootstrap(), ","))
 	<-c.Done()
@@ -116,9 +116,9 @@ func checkLoopback(listen string) error {
 // sandboxSnapshot returns the state in which the sandbox starts.
 func sandboxSnapshot(c *cli.Context) (*state.Snapshot, error) {
 	file := c.String("snapshot")
-	// A flag on the command line wins over an environment variable. So -brokers and -racks win over BALLAST_SNAPSHOT,
-	// and -snapshot wins over BALLAST_BROKERS and BALLAST_RACKS.
-	if file == "" || overrides(c, "brokers", "snapshot") || overrides(c, "racks", "snapshot") {
+	// On the command line, -brokers and -racks win over the variable BALLAST_SNAPSHOT.
+	isSnapshotOverridden := overrides(c, "brokers", "snapshot") || overrides(c, "racks", "snapshot")
+	if file == "" || isSnapshotOverridden {
 		racks := c.Int("racks")
 		if !c.IsSet("racks") {
 			racks = min(racks, c.Int("brokers")) // The default must not make -brokers 1 fail.
@@ -129,6 +129,7 @@ func sandboxSnapshot(c *cli.Context) (*state.Snapshot, error) {
 		}
 		return snap, err
 	}
+	// On the command line, -snapshot wins over the variables BALLAST_BROKERS and BALLAST_RACKS.
 	conflicts := func(flag string) bool { return c.IsSet(flag) && !overrides(c, "snapshot", flag) }
 	if conflicts("brokers") || conflicts("racks") {
 		return nil, fail("-snapshot cannot be used with -brokers or -racks", "The snapshot has its own brokers.")

@@ -56,15 +56,21 @@ func runInterruptibly[T any](
 	if c.Err() != nil {
 		return result, diag.Interrupted()
 	}
+	awaitSignal := func() (hasArrived bool) {
+		select {
+		case <-signals:
+			return true
+		case <-ctx.Done():
+			return false
+		}
+	}
 	go func() {
-		onFirstSignal, onSecondSignal := events.Interrupted, cancel
-		for _, react := range []func(){onFirstSignal, onSecondSignal} {
-			select {
-			case <-signals:
-				react()
-			case <-ctx.Done():
-				return
-			}
+		if !awaitSignal() {
+			return
+		}
+		events.Interrupted()
+		if awaitSignal() {
+			cancel()
 		}
 	}()
 	result, err = do(ctx)
@@ -92,8 +98,8 @@ func printErrorsAfterWrites(c *cli.Context, code apply.Exit, errs ...error) appl
 	return code
 }
 
-// exitWithResult ends a command that has run. The result becomes the last line of a JSON log. If the result has a
-// field Exit, the caller must set that field to code first.
+// exitWithResult writes result as the last line of a JSON log, and ends the command with the exit code.
+// It writes result unchanged, so an exit code inside result must already equal code.
 func exitWithResult(c *cli.Context, code apply.Exit, result any) error {
 	render.NewEvents(c.App.ErrWriter, eventOptions(c)).Result(result)
 	return exit(code)

@@ -45,7 +45,7 @@ func sizeCommand() *cli.Command {
 			between(1, math.MaxInt32, intFlag("max-replicas", "allow up to `N` replicas per broker", sizing.DefaultMaxReplicas)),
 			rateFlag("broker-network",
 				"check against a network capacity of `RATE` per broker and direction, such as 1250MB/s", ""),
-			between(0, sizing.MaxHeadroom, intFlag("headroom", "keep `PERCENT` of the network free", 20)),
+			between(0, sizing.MaxNetworkHeadroom, intFlag("headroom", "keep `PERCENT` of the network free", 20)),
 			jsonFlag(),
 			fullFlag(),
 		}, brokerFlags()...),
@@ -66,7 +66,7 @@ func runSize(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	// The suggested topic block declares a retention only if -retention is set. The calculation uses in.Retention.
+	// Without -retention, this is 0, and the suggested topic block declares no retention.
 	retentionToDeclare := c.Duration("retention")
 	r, err := sizing.ForTopic(in, loaded.Desired, snap, &t, retentionToDeclare)
 	if err != nil {

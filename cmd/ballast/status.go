@@ -48,6 +48,7 @@ const (
 )
 
 func runStatus(c *cli.Context) error {
+	// Without -watch, -every is an error on the command line, but is ignored in the environment.
 	lacksWatch := given(c, "every") && !c.Bool("watch")
 	isTooOften := c.Bool("watch") && c.IsSet("every") && c.Duration("every") < rateWindow
 	if lacksWatch || isTooOften {

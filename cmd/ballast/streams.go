@@ -53,7 +53,8 @@ const noColorKey = "no color"
 // come anywhere, and also applies to errors about the command line. The result is args without any -no-color that
 // precedes the command: "ballast -no-color plan" becomes "ballast plan".
 func readNoColor(app *cli.App, args []string) (rest []string) {
-	noColor, _ := strconv.ParseBool(os.Getenv(envVarsOf("no-color")[0])) // The cli library reports invalid values.
+	envVar := envVarsOf("no-color")[0]                 // This is BALLAST_NO_COLOR.
+	noColor, _ := strconv.ParseBool(os.Getenv(envVar)) // The cli library reports an invalid value later.
 	for i, arg := range args {
 		name, text, _ := strings.Cut(arg, "=")
 		value, err := strconv.ParseBool(cmp.Or(text, "true")) // A flag without a value is true.

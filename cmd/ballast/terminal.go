@@ -16,7 +16,8 @@ import (
 	"ballast/config/hclfile"
 )
 
-// This file derives the options for printing from the flags and the terminal. It also asks for confirmation.
+// This file derives the options for printing from the flags and the terminal. It also prints notices and
+// documents, and asks for confirmation.
 
 // textOptions returns the options for documents on standard output.
 func textOptions(c *cli.Context) layout.Options { return streamOptions(c, c.App.Writer) }
@@ -69,12 +70,11 @@ func confirm(c *cli.Context, question string) error {
 // ask asks a question on the terminal and reports whether the answer is "yes".
 func ask(c *cli.Context, question string) (bool, error) {
 	if !isTerminal(c.App.Reader) {
-		advice := "-auto-approve"
+		advice := "To go ahead without asking, add -auto-approve."
 		if hasChangedFlag := findFlag(c.Command, "changed") != nil; hasChangedFlag {
-			advice += ". To apply only merged changes, add -changed instead"
+			advice += " To apply only merged changes, add -changed instead."
 		}
-		return false, fail("`ballast "+c.Command.Name+"` needs confirmation, but has no terminal",
-			"To go ahead without asking, add %s.", advice)
+		return false, fail("`ballast "+c.Command.Name+"` needs confirmation, but has no terminal", "%s", advice)
 	}
 	printNotice(c, "%s", question)
 	fmt.Fprint(c.App.ErrWriter, `  Enter "yes" to continue: `)

@@ -43,7 +43,7 @@ func runValidate(c *cli.Context) (err error) {
 }
 
 func printValidation(c *cli.Context, v workflow.Validation) error {
-	// Similar diagnostics are merged only if they are about the same line, so that the user sees every line to edit.
+	// Similar diagnostics are merged only if they have the same line and clusters. So the user sees every line to edit.
 	place := func(d diag.Diagnostic) string { return fmt.Sprint(d.File, ":", d.Line, d.Clusters) }
 	var shown []diag.Diagnostic
 	for _, atLine := range lists.GroupBy(v.Diagnostics, place) {
@@ -67,16 +67,16 @@ func printValidation(c *cli.Context, v workflow.Validation) error {
 }
 
 func validSentence(d *config.Desired, team string) string {
-	valid := "valid"
+	forCluster := ""
 	if len(d.Clusters) > 1 {
-		valid += " for cluster " + phrase.Quote(d.Cluster.Name)
+		forCluster = " for cluster " + phrase.Quote(d.Cluster.Name)
 	}
 	if team == "" {
-		return fmt.Sprintf("The configuration is %s: %s in %s.",
-			valid, phrase.Count(len(d.Topics), "topic"), phrase.Count(len(d.Files), "file"))
+		return fmt.Sprintf("The configuration is valid%s: %s in %s.",
+			forCluster, phrase.Count(len(d.Topics), "topic"), phrase.Count(len(d.Files), "file"))
 	}
 	own := lists.Filter(d.Topics, func(t config.Topic) bool { return d.TeamOf(t.Name) == team })
-	return fmt.Sprintf("The files of team %q are %s: %s.", team, valid, phrase.Count(len(own), "topic"))
+	return fmt.Sprintf("The files of team %q are valid%s: %s.", team, forCluster, phrase.Count(len(own), "topic"))
 }
 
 // validateDocument is the output of -json. docs/schemas/validate.schema.json describes it.

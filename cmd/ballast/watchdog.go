@@ -127,8 +127,8 @@ func (w *watchdog) dueMessage() string {
 	if silence < slowWait || reportedRecently {
 		return ""
 	}
-	// Wait longer before the command's first output. If the cluster has no controller, the command fails within
-	// 30 seconds, and no "Waiting for" line should precede that error.
+	// If the cluster has no controller, the command fails within 30 seconds. No "Waiting for" line should precede that
+	// error. So until the command's first output, wait for maxSilence, which is longer than 30 seconds.
 	if !w.hasPrinted && silence < maxSilence {
 		return ""
 	}

@@ -14,9 +14,9 @@ type Code struct {
 	Off Switch
 	// Needs are the facts that ballast must read to detect the finding and to describe it fully.
 	Needs Facts
-	// Plural completes the sentence "3 more topics …", as in "will span fewer racks". If Plural is set, the function
-	// Group can join findings whose texts have different numbers.
-	// Leave it "" if the reader needs each topic's numbers to judge the problem.
+	// Plural completes the sentence "3 more topics …", as in "will span fewer racks". If Plural is set, findings
+	// about several topics can be shown as one, even if their texts differ (see [Group]).
+	// Leave it "" if the reader needs each topic's own text to judge the problem.
 	Plural string
 }
 
@@ -34,7 +34,7 @@ const (
 	Risky                       // Everything works now, but perhaps not after a failure or in the future.
 	Unknown                     // A fact could not be read.
 	Limitation                  // A plan cannot achieve all that is declared.
-	OfMerge                     // A review or a merge covers less than it seems to. Policies do not see this kind.
+	MergeCaveat                 // A review or a git merge covers less than it seems to. Policies do not see this kind.
 )
 
 // Switch says how an ignore_warning block can turn a finding off.
@@ -191,18 +191,18 @@ var codes = []Code{
 	{Name: "small_rack", Kind: Limitation, Off: Everywhere},
 	{Name: "throttles_present", Kind: Limitation, Off: Everywhere},
 
-	{Name: "awaits_repair", Kind: OfMerge},
-	{Name: "base_replaced", Kind: OfMerge},
-	{Name: "base_unreadable", Kind: OfMerge},
-	{Name: "branch_behind", Kind: OfMerge},
-	{Name: "consent_reused", Kind: OfMerge},
-	{Name: "may_stay_pending", Kind: OfMerge},
-	{Name: "no_longer_declared", Kind: OfMerge},
-	{Name: "no_snapshot", Kind: OfMerge},
-	{Name: "racks_added", Kind: OfMerge},
-	{Name: "racks_not_reviewed", Kind: OfMerge},
-	{Name: "stops_merges", Kind: OfMerge},
-	{Name: "topic_cannot_move", Kind: OfMerge},
+	{Name: "awaits_repair", Kind: MergeCaveat},
+	{Name: "base_replaced", Kind: MergeCaveat},
+	{Name: "base_unreadable", Kind: MergeCaveat},
+	{Name: "branch_behind", Kind: MergeCaveat},
+	{Name: "consent_reused", Kind: MergeCaveat},
+	{Name: "may_stay_pending", Kind: MergeCaveat},
+	{Name: "no_longer_declared", Kind: MergeCaveat},
+	{Name: "no_snapshot", Kind: MergeCaveat},
+	{Name: "racks_added", Kind: MergeCaveat},
+	{Name: "racks_not_reviewed", Kind: MergeCaveat},
+	{Name: "stops_merges", Kind: MergeCaveat},
+	{Name: "topic_cannot_move", Kind: MergeCaveat},
 }
 
 var codesByName = func() map[string]Code {
@@ -219,8 +219,8 @@ func Lookup(name string) Code { return codesByName[name] }
 
 // WarningCodes returns the sorted codes that policies and ignore_warning blocks can refer to.
 func WarningCodes() []string {
-	isOfMerge := func(name string) bool { return Lookup(name).Kind == OfMerge }
-	return slices.DeleteFunc(slices.Sorted(maps.Keys(codesByName)), isOfMerge)
+	isMergeCaveat := func(name string) bool { return Lookup(name).Kind == MergeCaveat }
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(codesByName)), isMergeCaveat)
 }
 
 // Needs returns the facts that any of the named findings needs.

@@ -65,8 +65,8 @@ type Diagnostic struct {
 	Address string `json:"address,omitempty"`
 	File    string `json:"file,omitempty"`
 	Line    int    `json:"line,omitempty"`
-	// LeftOut is set for an error that does not stop its plan. It is the address of the part that the plan leaves out
-	// because of the error, such as "team.payments" or "topic.orders".
+	// LeftOut is the address of the part that a plan leaves out because of this error, such as "team.payments" or
+	// "topic.orders". The rest of the plan goes ahead. LeftOut is "" if the error stops the whole plan.
 	LeftOut string `json:"left_out,omitempty"`
 
 	// SharedBy names the topics whose changes together cause a warning. Topic is then "".
@@ -199,7 +199,7 @@ func (s *Set) Add(d Diagnostic) {
 	s.All = append(s.All, d)
 }
 
-// Sorted returns the diagnostics in file order, those without a file first.
+// Sorted sorts All into file order, and returns it. Diagnostics without a file come first.
 func (s *Set) Sorted() []Diagnostic {
 	slices.SortStableFunc(s.All, func(a, b Diagnostic) int {
 		return cmp.Or(
@@ -211,8 +211,8 @@ func (s *Set) Sorted() []Diagnostic {
 	return s.All
 }
 
-// Topics returns the topics that the diagnostic is about: SharedBy, or else Topic, even if that is "".
-// Policies see the diagnostic for each of these topics.
+// Topics returns the topics that the diagnostic is about. Policies see the diagnostic once for each entry.
+// So a diagnostic without a topic has one entry, "".
 func (d Diagnostic) Topics() []string {
 	if len(d.SharedBy) > 0 {
 		return d.SharedBy

@@ -21,8 +21,8 @@ type Similar struct {
 	Diagnostic
 	// Others are the other topics, sorted. It is empty if the diagnostic is not grouped.
 	Others []string
-	// Plural is "" if the other topics have the same text, apart from their names. Otherwise, it says what the topics
-	// have in common, such as "will span fewer racks".
+	// Plural describes all topics of the group with a plural verb, such as "will span fewer racks". It is "" if their
+	// texts differ only in the name of the topic.
 	Plural string
 }
 
@@ -34,7 +34,7 @@ type Similar struct {
 //
 // Groups are in the order of their first members.
 func Group(all []Diagnostic) (groups []Similar) {
-	keyOf := groupKeys(all)
+	keyOf := chooseKeyFunc(all)
 	for _, alike := range lists.GroupBy(all, keyOf) {
 		groups = append(groups, joinAlike(alike, keyOf(alike[0]))...)
 	}
@@ -48,7 +48,8 @@ func joinAlike(alike []Diagnostic, key groupKey) []Similar {
 	if len(topics) < key.minTopics() {
 		return lists.Map(alike, ungrouped)
 	}
-	// All diagnostics of the first topic are shown. The last of them also represents the other topics.
+	// One topic can have several diagnostics with this key. Show all those of the first topic, and attach the names
+	// of the other topics to the last one.
 	shown := lists.Filter(alike, func(d Diagnostic) bool { return d.Topic == firstTopic })
 	last := len(shown) - 1
 	group := Similar{
@@ -126,12 +127,12 @@ func looseKey(d Diagnostic) groupKey {
 	return key
 }
 
-// groupKeys decides for each diagnostic whether its group can have different texts. It returns a function that gives
-// the looseKey if so, and the exactKey if not.
+// chooseKeyFunc returns the function that gives each diagnostic its key. A diagnostic gets its looseKey if enough
+// diagnostics share that key. Otherwise it gets its exactKey.
 //
 // For example, 4 errors with the same code and different texts keep their exact keys, so each text is shown. With 40
 // different texts, they all get the same loose key and can form one group.
-func groupKeys(all []Diagnostic) func(Diagnostic) groupKey {
+func chooseKeyFunc(all []Diagnostic) func(Diagnostic) groupKey {
 	joinsLoosely := map[groupKey]bool{}
 	for _, alike := range lists.GroupBy(all, looseKey) {
 		key := looseKey(alike[0])

@@ -41,8 +41,10 @@ func FromHCL(diags hcl.Diagnostics, defaultCode string) []Diagnostic {
 			at = *d.Context
 		}
 		detail := withoutStackTrace(d.Detail)
-		// The detail can mention the file. A line break in the file's name must not start a new line there.
-		detail = strings.ReplaceAll(detail, at.Filename, phrase.OneLine(at.Filename))
+		if at.Filename != "" {
+			// The detail can mention the file. A line break in the file's name must not start a new line there.
+			detail = strings.ReplaceAll(detail, at.Filename, phrase.OneLine(at.Filename))
+		}
 		converted := New(severity, code, d.Summary, detail, at)
 		// The hcl library says "argument", but ballast's manual says "attribute".
 		if strings.HasSuffix(code, "_attribute") || strings.HasSuffix(code, "_block") {

@@ -29,8 +29,8 @@ type Remedy struct {
 	Input string `json:"input,omitempty"`
 	// Continues is true if Command continues the journal's unfinished plan. A command with -resume need not set it.
 	Continues bool `json:"-"`
-	// Repairs is true if Command rebuilds lost replicas and has a -target. That is urgent, so the remedy is
-	// adapted to get past a pause, a held lock or a journal that is down. Other remedies tell the user to wait.
+	// Repairs is true if Command is a repair: it rebuilds lost replicas, and is limited to them by -target.
+	// A repair is urgent. So its remedy is adapted to work despite a pause, a held lock or a journal that is down.
 	Repairs bool `json:"repairs,omitempty"`
 
 	// workflow.Invocation.Complete sets the remaining fields.
@@ -45,7 +45,7 @@ type Remedy struct {
 // number of columns, unless that is 0. Text to copy always ends its line, and is never wrapped.
 func (r Remedy) Lines(width int) (lines []string) {
 	width = cmp.Or(width, math.MaxInt32)
-	// add writes a sentence. One line of text to copy goes right after it, and several lines go below it.
+	// add appends a sentence and then toCopy. If toCopy has several lines, they are indented below the sentence.
 	add := func(sentence, toCopy string) {
 		lines = append(lines, phrase.Wrap(phrase.OneLine(sentence), width)...)
 		toCopy = phrase.Safe(toCopy)

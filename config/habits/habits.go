@@ -15,7 +15,8 @@ const (
 	Value
 	// Retention is the value of a config that limits retention, and for which -1 means no limit.
 	Retention
-	// Flag is the name of a flag without its dashes. The command can come first: "apply json" is `apply -json`.
+	// Flag is the name of a flag without its dashes, such as "dry-run". A hint for only one command has that
+	// command before the flag: "apply json" stands for `ballast apply -json`.
 	Flag
 	// Command is the name of a command.
 	Command

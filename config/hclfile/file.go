@@ -25,6 +25,7 @@ type File struct {
 	Body  *hclsyntax.Body
 	Diags []diag.Diagnostic
 
+	// isDropped is true after DropBody.
 	isDropped bool
 }
 
@@ -69,8 +70,9 @@ func (f *File) correction(line int) string {
 		return ""
 	}
 	// HCL accepts a label without quotes if it is an identifier: topic orders { is valid, but topic a.b { is not.
-	m := unquotedLabel.FindSubmatch(f.line(line))
-	lacksQuotes := m != nil && !identifierLabel.Match(m[0])
+	text := f.line(line)
+	m := unquotedLabel.FindSubmatch(text)
+	lacksQuotes := m != nil && !identifierLabel.Match(text)
 	if lacksQuotes && f.isPrintable(line) {
 		blockType, label := m[1], m[2]
 		return fmt.Sprintf("Put the label in double quotes: %s %q {", blockType, label)

@@ -65,9 +65,11 @@ func CheckLimits(name string, src []byte) *diag.Diagnostic {
 	return nil
 }
 
-// nesting estimates from tokens how deeply the parser will recurse. Each open bracket is one level. So is each
-// operator since the last comma or line break inside that bracket. For example, the depth in (a + b + c) reaches 4.
-// The parenthesis counts as a bracket and as an operator, and each plus adds one level.
+// nesting estimates from tokens how deeply the parser will recurse. It counts one level for:
+//   - each open bracket,
+//   - each operator since the last comma or line break inside that bracket. "(", "[" and "%{" are operators too.
+//
+// For example, the depth in (a + b + c) reaches 4: two levels for the parenthesis, and one for each plus.
 type nesting struct {
 	// innermost is the last bracket that is not closed yet.
 	innermost bracket
@@ -90,7 +92,8 @@ func (n *nesting) add(token hclsyntax.Token) {
 	if t == hclsyntax.TokenComment && bytes.HasSuffix(token.Bytes, []byte("\n")) {
 		t = hclsyntax.TokenNewline // A # or // comment includes its line break.
 	}
-	// A line break ends an item of an object, but not a part of { for k, v in … }.
+	// A line break ends an item of an object, but means nothing in { for k, v in … }. There, "for" follows the
+	// brace, with at most comments and line breaks in between.
 	beginsForExpression := n.previous == hclsyntax.TokenOBrace && string(token.Bytes) == "for"
 	if beginsForExpression {
 		n.innermost.ignoresNewlines = true

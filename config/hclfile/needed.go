@@ -40,7 +40,7 @@ func UsedNames(blocks []*hclsyntax.Block, kinds []string) NameSet {
 	addReferences := func(node hclsyntax.Node) hcl.Diagnostics {
 		if a, ok := node.(*hclsyntax.Attribute); ok {
 			for _, t := range a.Expr.Variables() {
-				// A reference to the whole object, as in keys(var), has no name. It gives the key "var.".
+				// For a reference to all variables, as in keys(var), ReferencedName returns "". So the key is "var.".
 				used[t.RootName()+"."+ReferencedName(t)] = true
 			}
 		}
@@ -54,9 +54,11 @@ func UsedNames(blocks []*hclsyntax.Block, kinds []string) NameSet {
 			if slices.Contains(kinds, b.Type) || isUsedVariable {
 				_ = hclsyntax.VisitAll(b.Body, addReferences)
 			}
-			for name, a := range b.Body.Attributes {
-				if b.Type == "locals" && used.Has("local", name) {
-					_ = addReferences(a)
+			if b.Type == "locals" {
+				for name, a := range b.Body.Attributes {
+					if used.Has("local", name) {
+						_ = addReferences(a)
+					}
 				}
 			}
 		}
@@ -65,13 +67,15 @@ func UsedNames(blocks []*hclsyntax.Block, kinds []string) NameSet {
 	return used
 }
 
-// headerPattern matches the start of a block, with or without quotes around its labels. It captures the type.
+// headerPattern matches the start of a block, up to the first quote or brace. It captures the block's type.
+// For example, it matches `topic "`, `broker 4 {` and `locals {`.
 const headerPattern = `([a-z_]+)(?:[ \t]+[\w-]+)*[ \t]*["{]`
 
 var (
 	// blockHeader matches the first line of a block, however it is indented.
 	blockHeader = regexp.MustCompile(`(?m)^[ \t]*` + headerPattern)
-	// blockBoundary matches the first and the last line of a top-level block in a formatted file.
+	// blockBoundary matches where a top-level block begins or ends in a formatted file. That is either a header that
+	// is not indented, or a whole line that starts with "}".
 	blockBoundary = regexp.MustCompile(`(?m)^(?:` + headerPattern + `|\}.*\n)`)
 )
 
@@ -108,8 +112,8 @@ func (f *File) RecoverBlocks(kinds []string) {
 // of the file. It ignores matches inside /* */ comments.
 func (f *File) blockBoundaries() (offsets []int) {
 	tokens, _ := hclsyntax.LexConfig(f.Src, f.Name, hcl.InitialPos) // The file is known to have errors.
-	isComment := func(t hclsyntax.Token) bool { return bytes.HasPrefix(t.Bytes, []byte("/*")) }
-	comments := lists.Filter(tokens, isComment)
+	isBlockComment := func(t hclsyntax.Token) bool { return bytes.HasPrefix(t.Bytes, []byte("/*")) }
+	comments := lists.Filter(tokens, isBlockComment)
 	for _, m := range blockBoundary.FindAllIndex(f.Src, -1) {
 		start, end := m[0], m[1]
 		if slices.ContainsFunc(comments, func(t hclsyntax.Token) bool { return t.Range.ContainsOffset(start) }) {

@@ -7,13 +7,15 @@ import (
 	"ballast/state"
 )
 
-// This file finds out which line of a topic or defaults block gives a value. It evaluates nothing, so it is
+// This file finds out which expression of a topic or defaults block gives a value. It evaluates nothing, so it is
 // safe for untrusted files. It needs a syntax tree straight from Parse, because budget.Meter later wraps the
 // expressions in other types.
 
 // StatedValues returns the expressions that a block states outside of its "on" blocks. The keys are paths such as
 // "partitions", "config.retention.ms" and "replicas.racks".
-// If the config map or one of its keys is computed, as in config = local.x, the path "config" has the whole map.
+//
+// If the config map is computed, as in config = local.x, the path "config" has the whole expression. The same is
+// true if a key of the map is computed. The literal keys of that map still get their own paths.
 func StatedValues(b *hclsyntax.Block) map[string]hclsyntax.Expression {
 	values := map[string]hclsyntax.Expression{}
 	for name, a := range b.Body.Attributes {

@@ -88,8 +88,8 @@ func ReadConfiguration(dir Dir, name string) ([]byte, error) {
 	return ReadWithin(dir, teamFolderOf(name), name)
 }
 
-// CheckFile returns the error that ReadConfiguration would return for the path itself, without reading the
-// file.
+// CheckFile checks that a name leads to a regular file that ReadConfiguration may open. It does not check the
+// file's size or content.
 func CheckFile(dir Dir, name string) error {
 	_, _, err := resolve(dir, teamFolderOf(name), name)
 	return err
@@ -117,8 +117,7 @@ func resolve(dir Dir, folder, name string) (file string, size int64, err error) 
 		return "", 0, outsideError(folder, name)
 	}
 	for range maxLinks {
-		// The entry describes the first link in the path. Only if there is no link does it describe the file itself.
-		head, entry, err := firstLink(dir, file)
+		head, entry, err := firstLink(dir, file) // If the path has no link, head is the file itself.
 		switch {
 		case err != nil:
 			return "", 0, pathError(name, err)

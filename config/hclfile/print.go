@@ -19,6 +19,7 @@ type PrintOptions struct {
 	// Width is the number of columns at which lines are wrapped. With 0, they are not wrapped.
 	Width int
 	// WrapsSummary also wraps the first line of a diagnostic. Leave it off for a pipe, so that grep finds whole lines.
+	// It needs a Width above 0.
 	WrapsSummary bool
 }
 
@@ -41,8 +42,10 @@ func PrintDiagnostics(w io.Writer, diags []diag.Diagnostic, name string, src []b
 	return Print(w, diags, map[string]*File{name: Parse(name, src)}, o)
 }
 
-// printDiagnostic writes one diagnostic. f is nil if its file is unknown. The hcl library's own writer is not
-// used, because it scans the whole file each time and cannot mark a range without colour.
+// printDiagnostic writes one diagnostic. f is nil if its file is unknown; describeBlockAt and isPrintable allow that.
+//
+// The hcl library's own writer is not used, because it scans the whole file each time and cannot mark a range
+// without colour.
 func printDiagnostic(out io.Writer, d diag.Diagnostic, f *File, o PrintOptions) {
 	printHeadline(out, d, o)
 	switch {

@@ -44,7 +44,7 @@ func (f *File) looksPrintable(line int) bool {
 			continue
 		}
 		word := string(m[1])
-		setsValue := len(m[2]) > 0 // A local value can have the name of a block, as in team = "...".
+		setsValue := len(m[2]) > 0 // team = "..." is not the header of a team block.
 		if isPublicBlock(word) && !setsValue {
 			return true
 		}

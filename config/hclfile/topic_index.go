@@ -24,7 +24,8 @@ func (x *TopicIndex) Filter(src []byte, keep func(topic string) bool) (filtered 
 	for rest := src; len(rest) > 0; {
 		part := rest
 		if next := blockStart.FindIndex(rest); next != nil {
-			part = rest[:next[0]+len("\n")]
+			nextBlock := next[0] + len("\n") // The match begins with the newline that ends this part.
+			part = rest[:nextBlock]
 		}
 		topic, parses := x.topicOf(part)
 		if !parses { // The file has an error, or the part ends inside a block, a comment or a heredoc.

@@ -97,8 +97,8 @@ var specialTopics = []Kind{
 const streamsPartitions = "A Kafka Streams application stops " +
 	"if an internal topic has a different number of partitions than it expects."
 
-// connectGlobs returns the usual names of a topic of Kafka Connect or MirrorMaker 2. For the suffix "configs" and
-// the variant "config", they include "*connect-configs", "*connect-config" and "mm2-configs.*.internal".
+// connectGlobs returns the globs for a topic of Kafka Connect or MirrorMaker 2. For the suffix "configs" and
+// the variant "config", they include "*connect-*configs", "*connect-*config" and "mm2-configs.*.internal".
 func connectGlobs(suffix, variant string) []string {
 	globs := []string{"mm2-" + suffix + ".*.internal"}
 	for _, prefix := range []string{"*connect-*", "*connect_*", "*connect.*"} {

@@ -44,8 +44,8 @@ func Check(key, value string, at hcl.Range) diag.Diagnostic {
 	return diag.Diagnostic{}
 }
 
-// CheckBareNumber warns if a value without a unit was probably meant in another unit. Otherwise
-// it returns the zero Diagnostic.
+// CheckBareNumber checks a bare number, which is one without a unit. It warns if the number was probably meant in
+// another unit. Otherwise it returns the zero Diagnostic.
 func CheckBareNumber(key, value string, at hcl.Range) diag.Diagnostic {
 	n, err := strconv.ParseInt(strings.TrimSpace(value), 10, 64)
 	limit, hasLimit := smallValues[key]
@@ -62,8 +62,7 @@ func CheckBareNumber(key, value string, at hcl.Range) diag.Diagnostic {
 // IsClean reports whether Check accepts a config with neither an error nor a warning.
 func IsClean(key, value string) bool { return Check(key, value, hcl.Range{}).Code == "" }
 
-// A bare number is one without a unit. A bare duration or size that reaches these limits is always plausible, so
-// CheckBareNumber accepts it.
+// CheckBareNumber never warns of a duration or a size that is at least this large.
 const (
 	minBareMs    = 10_000
 	minBareBytes = 1 << 20

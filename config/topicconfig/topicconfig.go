@@ -57,6 +57,7 @@ func checkValid(key state.TopicConfig, value string) error {
 			}
 		}
 	}
+	// Min and Max are both 0 for a config without a range.
 	hasRange := valid.Min != valid.Max
 	isAllowedException := value == valid.Also // Such as -1 for compression.gzip.level, whose range is 1 to 9.
 	if !hasRange || isAllowedException {
@@ -65,14 +66,13 @@ func checkValid(key state.TopicConfig, value string) error {
 	n, err := strconv.ParseFloat(value, 64)
 	// Kafka 4.0 raised some minimums. The check accepts the old minimum, but the error suggests the new one.
 	minOfAnyRelease := cmp.Or(valid.MinBefore4, valid.Min)
-	outOfRange := err != nil || n < minOfAnyRelease || n > valid.Max
-	if !outOfRange {
-		return nil
+	if err != nil || n < minOfAnyRelease || n > valid.Max {
+		if math.IsInf(valid.Max, 1) {
+			return fmt.Errorf("use %s or more", number(valid.Min))
+		}
+		return fmt.Errorf("use a number from %s to %s", number(valid.Min), number(valid.Max))
 	}
-	if math.IsInf(valid.Max, 1) {
-		return fmt.Errorf("use %s or more", number(valid.Min))
-	}
-	return fmt.Errorf("use a number from %s to %s", number(valid.Min), number(valid.Max))
+	return nil
 }
 
 // SameValue reports whether two values of a topic config mean the same to
@@ -100,14 +100,14 @@ func CheckValue(key, value string) error {
 	if !ok {
 		return nil
 	}
-	text, err := Canonical(info.Type, value)
+	if info.Type == state.TypeList { // Every text parses as a list, so only the items need a check.
+		return checkValid(info, value)
+	}
+	canonical, err := Canonical(info.Type, value)
 	if err != nil {
 		return err
 	}
-	if info.Type == state.TypeList {
-		text = value // Keep the list as written, because checkValid splits it itself.
-	}
-	return checkValid(info, text)
+	return checkValid(info, canonical)
 }
 
 // Canonical parses a value as Kafka's ConfigDef.parseType does, and returns it in a normal form. Values that

@@ -5,8 +5,10 @@ import "strconv"
 // longestMilliseconds is 99,999 days, the most that ParseDuration reads.
 const longestMilliseconds = 99_999 * 86_400_000
 
-// FormatMilliseconds returns a duration in the largest unit that divides it, such as "7d". It omits the unit "ms"
-// if n is at least minBare. It writes no unit at all if n is below 1, or more than 99,999 days.
+// FormatMilliseconds returns a duration in the largest unit that divides it, such as "7d". It returns a bare number,
+// without a unit, in these cases:
+//   - n is below 1, or more than 99,999 days.
+//   - Only "ms" divides n, and n is at least minBare. With a minBare of 1000, 999 is "999ms" and 1001 is "1001".
 func FormatMilliseconds(n, minBare int64) string {
 	if n <= 0 || n > longestMilliseconds {
 		return strconv.FormatInt(n, 10)

@@ -38,7 +38,8 @@ func KafkaTool(name string, args ...string) Command {
 // Ballast returns a command of ballast, such as "apply", with its arguments.
 func Ballast(name string, args ...string) Command { return Command{"ballast", name}.With(args...) }
 
-// ApplyBrokersCommand returns the command that applies only the blocks of the given brokers.
+// ApplyBrokersCommand returns the command that applies only the blocks of the given brokers. Pass at least one
+// id: without any, the command applies everything.
 func ApplyBrokersCommand[ID ~int32](ids ...ID) Command {
 	command := ApplyCommand
 	for _, id := range ids {

@@ -12,7 +12,7 @@ func Round(d time.Duration) time.Duration {
 	return d.Round(time.Second)
 }
 
-// Roughly rounds a duration to its largest unit, such as "13 minutes" or "5 days".
+// Roughly writes a duration in the largest unit that fits into it at least twice, such as "90 minutes" or "5 days".
 func Roughly(d time.Duration) string {
 	const day = 24 * time.Hour
 	switch {

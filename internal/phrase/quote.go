@@ -47,7 +47,8 @@ func Capitalize(text string) string {
 	return strings.ToUpper(text[:size]) + text[size:]
 }
 
-// Sentence returns the text of an error with a capital first letter and a final period.
+// Sentence returns the text of an error with a capital first letter. It adds a period, unless the text is
+// empty or already ends with "." or "?".
 func Sentence(err error) string {
 	s := Capitalize(err.Error())
 	if s != "" && !strings.ContainsAny(s[len(s)-1:], ".?") {

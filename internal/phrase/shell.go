@@ -9,6 +9,7 @@ import (
 var simpleWord = regexp.MustCompile(`^[A-Za-z0-9_@%+=:,./-]+$`)
 
 // ShellWord quotes a word for a POSIX shell, if needed. Messages use it for the commands that they suggest.
+// It escapes control characters with Safe, so a shell reads a word that has one as a different word.
 func ShellWord(text string) string {
 	if simpleWord.MatchString(text) {
 		return text

@@ -7,18 +7,31 @@ import (
 	"github.com/mitchellh/go-wordwrap"
 )
 
-// commandStart matches the first words of the commands that messages suggest.
+// commandStart matches the first words of the commands that Wrap recognizes without backticks.
 const commandStart = `(ballast (apply|import|init|plan|show|snapshot|status)|kafka-\S+|git|mkdir)`
 
-// unbreakable matches the text that Wrap keeps on one line, so that users can copy it. The patterns are separate,
-// because a combined one would take quadratic time on a long word with many backticks.
+// A period at the end of a line marks a sentence, unless the period belongs to a path.
+const (
+	notPeriod  = `[^.\n]`
+	pathPeriod = `[ ./]\.` // Examples are "git add ." and "ballast plan ..".
+	// arguments matches the rest of a command's line, which can be empty.
+	arguments = `(.*(` + notPeriod + `|` + pathPeriod + `))?`
+)
+
+// These patterns match HCL on one line.
+const (
+	hclName  = `[a-z_]+( "[^"]*")?` // It can have a label, as in: broker "1"
+	hclValue = `= .*` + notPeriod
+	hclBody  = `\{.*\}`
+)
+
+// unbreakable matches the text that Wrap keeps on one line, so that users can copy it. Do not combine the patterns:
+// finding all matches would then take quadratic time on a long word with many backticks.
 var unbreakable = []*regexp.Regexp{
 	// HCL from a colon to the end of the line, such as `Set: partitions = 6` or `Add: broker "1" { drain = true }`.
-	// A final period marks a sentence, which does not match.
-	regexp.MustCompile(`\S*: [a-z_]+( "[^"]*")? (= .*[^.\n]|\{.*\})(\n|$)`),
-	// A command from a colon or an indent to the end of the line, such as `Run: ballast plan`. It can end in a period
-	// only if that is a path, as in `git add .`.
-	regexp.MustCompile(`(?m)(\S*: |^ +)` + commandStart + `\b(.*([^.\n]|[ ./]\.))?$`),
+	regexp.MustCompile(`\S*: ` + hclName + ` (` + hclValue + `|` + hclBody + `)(\n|$)`),
+	// A command from a colon or an indent to the end of the line, such as `Run: ballast plan`.
+	regexp.MustCompile(`(?m)(\S*: |^ +)` + commandStart + `\b` + arguments + `$`),
 	// Text in backticks.
 	regexp.MustCompile("`[^`\n]*`"),
 }

@@ -55,12 +55,13 @@ func match(pattern, text string, textHasWildcards bool) bool {
 }
 
 func firstRuneLen(s string) int {
-	_, bytes := utf8.DecodeRuneInString(s)
-	return bytes
+	_, size := utf8.DecodeRuneInString(s)
+	return size
 }
 
 // Overlap reports whether some text matches both globs.
 func Overlap(a, b string) bool {
+	// A glob without a star has a fixed length, so it can serve as the text that the other glob must match.
 	if !strings.Contains(a, "*") {
 		return match(b, a, wildcardText)
 	}

@@ -31,11 +31,12 @@ func diagnoseAccess(c *cluster, p *plans.Plan) []Finding {
 	return found
 }
 
-// firstACLs names the resources that get their first ACL. If the cluster allows access by default, other clients lose
-// access to them. An existing resource is always named. A new topic normally gets a first ACL, so it is named only
-// if the cluster may allow access by default.
+// firstACLs warns of the resources that get their first ACL. If the cluster allows access by default, other clients
+// lose access to them. A first ACL is normal for a new topic, so a new topic counts only if the cluster may allow
+// access by default.
 func firstACLs(c *cluster, t *plans.AccessTransition) []Finding {
-	mayAllowByDefault := t.SeemsOpen || len(c.live.ACLs()) == 0
+	mayAllowByDefault := t.SeemsOpen || len(c.live.ACLs()) == 0 // Without any ACL, clients can only rely on the default.
+	// A changed ACL applies to each of t.Resources. If a resource had no ACL before, that change adds one.
 	closed := lists.Filter(t.Resources, func(r state.Resource) bool {
 		getsFirstACL := len(t.Before.On(r)) == 0 && exists(c.snapshot, r)
 		return getsFirstACL && (mayAllowByDefault || exists(c.live, r))
@@ -53,6 +54,7 @@ func firstACLs(c *cluster, t *plans.AccessTransition) []Finding {
 
 // lastACLs names the resources that lose their last ACL. If the cluster allows access by default, anybody can use them.
 func lastACLs(c *cluster, t *plans.AccessTransition) []Finding {
+	// A changed ACL applies to each of t.Resources. If a resource has no ACL afterwards, that change removes one.
 	opened := lists.Filter(t.Resources, func(r state.Resource) bool {
 		losesLastACL := len(t.After.On(r)) == 0 && exists(c.snapshot, r)
 		if r.Kind == state.OnGroup { // A group is named only if the cluster seems to allow access by default.
@@ -95,6 +97,7 @@ func wideGrants(t *plans.AccessTransition, change *plans.AccessChange) []Finding
 }
 
 // remainingAccess names the revocations that have no effect, because an existing ACL allows the same access.
+// An ACL that the same plan adds does not count.
 func remainingAccess(t *plans.AccessTransition, change *plans.AccessChange) []Finding {
 	var kept []state.ACL
 	var reasons []string
@@ -124,13 +127,13 @@ func stillGrants(after *state.Authorizer, other, revoked state.ACL) bool {
 	if other.Matches(revoked.Attempt()) && isAllowed(after, revoked) {
 		return true
 	}
-	// The other ACL may keep a part of the access, as when "*" is revoked and the other ACL names host 10.0.0.1.
-	// So try the revoked access again, from the other ACL's host.
-	access := revoked
-	access.Host = other.Host
-	sharesHost := other.Host == state.Wildcard || revoked.Matches(access.Attempt())
-	stillAllows := other.Matches(access.Attempt()) && isAllowed(after, access)
-	return sharesHost && stillAllows
+	// A part of the access may remain. For example, host "*" is revoked, and the other ACL names host 10.0.0.1.
+	fromOtherHost := revoked
+	fromOtherHost.Host = other.Host
+	attempt := fromOtherHost.Attempt()
+	revokedCoversOtherHost := revoked.Matches(attempt) // The principal and the operation are the same.
+	hostsOverlap := other.Host == state.Wildcard || revokedCoversOtherHost
+	return hostsOverlap && other.Matches(attempt) && isAllowed(after, fromOtherHost)
 }
 
 // isAllowed reports whether an authorizer allows what a rule names.

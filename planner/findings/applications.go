@@ -1,7 +1,6 @@
 package findings
 
 import (
-	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -92,8 +91,8 @@ func (u *Usage) Of(t *state.Topic) Users {
 	users.Writers = u.permissions.On(topic).NamedPrincipals(state.OpWrite)
 	users.Readers = u.permissions.On(topic).NamedPrincipals(state.OpRead)
 	groups := lists.Map(users.Groups, func(g Group) string { return g.Name })
-	if groupsUnknown := users.Groups == nil; groupsUnknown {
-		// Fall back on the ACLs: assume that each principal that can read the topic does so with all its groups.
+	if users.Groups == nil {
+		// The groups are unknown. Assume that each principal that can read the topic does so with all its groups.
 		for _, principal := range users.Readers {
 			groups = append(groups, u.groupsOf[principal]...)
 		}
@@ -101,9 +100,11 @@ func (u *Usage) Of(t *state.Topic) Users {
 	}
 	for _, group := range groups {
 		internal := u.streams()[group]
-		isStreamsApplication := internal != nil
+		if internal == nil {
+			continue // The group is not a Kafka Streams application with internal topics.
+		}
 		isInputTopic := !slices.Contains(internal, t.Name)
-		if isStreamsApplication && isInputTopic {
+		if isInputTopic {
 			users.Streams = append(users.Streams, StreamsApplication{ID: group, Topics: internal})
 		}
 	}
@@ -150,7 +151,10 @@ func (u *Usage) mirrorSource(topic string) string {
 // to the group with the longest name.
 func streamsTopics(s *state.Snapshot, groupsOf map[string][]string) map[string][]string {
 	// Collect every known group: those that the cluster lists, those in ACLs, and those with members or offsets.
-	groups := lists.Set(cmp.Or(s.Access, &state.Access{}).Groups)
+	groups := map[string]bool{}
+	if s.Access != nil {
+		maps.Copy(groups, lists.Set(s.Access.Groups))
+	}
 	for _, named := range groupsOf {
 		maps.Copy(groups, lists.Set(named))
 	}

@@ -144,10 +144,11 @@ func (b *Balance) describeObstacle(block *config.ClusterBalance, m Imbalance) ob
 			advice:  joinSentences(advice...),
 		}
 	}
-	// The cases below complete this advice with "sites" or "racks".
-	addTo := "Add brokers to the small"
-	if m.Measure == plans.DiskUse {
-		addTo = "Add disk space or brokers to the fullest"
+	addCapacityTo := func(sitesOrRacks string) string {
+		if m.Measure == plans.DiskUse {
+			return "Add disk space or brokers to the fullest " + sitesOrRacks
+		}
+		return "Add brokers to the small " + sitesOrRacks
 	}
 	switch m.Obstacle {
 	case placement.CopyLimit:
@@ -161,10 +162,10 @@ func (b *Balance) describeObstacle(block *config.ClusterBalance, m Imbalance) ob
 			"No placement helps a hot partition. Add partitions to the topic, or spread its keys better.")
 	case placement.UnequalSites:
 		return outOfReach("an even spread over sites gives some sites more load per broker",
-			fmt.Sprintf("Brokers by site: %s. %s sites.", b.BrokersBySite, addTo))
+			fmt.Sprintf("Brokers by site: %s. %s.", b.BrokersBySite, addCapacityTo("sites")))
 	case placement.UnequalRacks:
 		return outOfReach("the rack rules give some racks more load per broker",
-			fmt.Sprintf("Brokers by rack: %s. %s racks, or relax rack_spread or per_rack.", b.BrokersByRack, addTo))
+			fmt.Sprintf("Brokers by rack: %s. %s, or relax rack_spread or per_rack.", b.BrokersByRack, addCapacityTo("racks")))
 	case placement.ImmovableLoad:
 		detail := "Balance does not move partitions that are pinned, out of sync or already moving."
 		if len(b.UndeclaredTopics) > 0 {

@@ -176,15 +176,15 @@ func failedLogDir(c *cluster, id state.BrokerID, path string) Finding {
 // lostPartitions names the partitions whose data was only on brokers or disks that are declared dead. Each special
 // topic, such as __consumer_offsets, gets its own finding, because it must not be deleted.
 func lostPartitions(c *cluster) (found []Finding) {
-	// The tests in cmd/ballast/kafka_lost_test.go follow this advice on real Kafka. Step 3 is needed because
-	// Kafka 4.4 does not always elect the empty broker of step 2 by itself. It does so only if that broker reports its
-	// new log dir before it is unfenced.
+	// The tests in cmd/ballast/kafka_lost_test.go follow this advice on real Kafka.
 	const recoverySteps = "To bring these partitions back online, at the cost of lost records:\n" +
 		"  1. Run an unclean election for each partition that has a live replica.\n" +
 		"  2. Start an empty broker with the dead broker's id, and remove dead = true.\n" +
 		"  3. Run an unclean election for each partition that still has no leader."
+	// Step 3 is needed because Kafka 4.4 does not always elect the empty broker by itself.
+
 	const effect = "No live broker has an in-sync replica, so the data stays unavailable unless a dead broker comes back."
-	// Partitions are grouped by the name of their special topic. All ordinary topics share one group.
+	// Each group becomes one finding. The key of a group is the name of a special topic, or ordinaryTopics.
 	const ordinaryTopics = ""
 	advice := map[string]string{ordinaryTopics: recoverySteps}
 	lost := map[string][]state.TopicPartition{}
@@ -248,9 +248,10 @@ func withUncleanElection(r diag.Remedy, partitions []state.TopicPartition) diag.
 	return r
 }
 
-// isLost reports whether a partition has no live leader, and has a replica that the configuration has given up.
-// That replica is on a broker that is declared dead, or in a failed log dir that is declared dead or draining.
-// The partition is not lost while a replica with all its records can still return.
+// isLost reports whether a partition's data is lost. All of these must be true:
+//   - No unavailable replica in the ISR or the ELR can return.
+//   - The partition has no live leader.
+//   - The configuration has given up one of its replicas, for example by declaring the broker dead.
 func (c *cluster) isLost(p *state.Partition) bool {
 	isGivenUp := func(id state.BrokerID) bool { return c.isGivenUp(p, id) }
 	canReturn := func(id state.BrokerID) bool {
@@ -313,6 +314,9 @@ func overloadedBrokers(c *cluster) (found []Finding) {
 	}}
 }
 
+// leadersAway is the code of the findings of brokersWithoutLeaders.
+const leadersAway = "leaders_away"
+
 // brokersWithoutLeaders names the brokers that could lead their share but lead nothing. That happens
 // to new brokers, and after leaders = false is removed.
 func brokersWithoutLeaders(c *cluster) (found []Finding) {
@@ -354,8 +358,6 @@ func brokersWithoutLeaders(c *cluster) (found []Finding) {
 	return found
 }
 
-const leadersAway = "leaders_away"
-
 // joinBrokersWithoutLeaders replaces the findings of brokersWithoutLeaders with a single one. They start as one
 // finding per broker, so that Compare can tell which of them a plan causes.
 func joinBrokersWithoutLeaders(found []Finding) []Finding {
@@ -373,5 +375,5 @@ func joinBrokersWithoutLeaders(found []Finding) []Finding {
 	joined.Summary = phrase.Capitalize(phrase.Brokers(ids)) + " are not the preferred leader of any partition"
 	joined.Detail = "Even after a preferred leader election, these brokers will lead nothing."
 	others := slices.DeleteFunc(found, hasCode)
-	return slices.Insert(others, first, joined)
+	return slices.Insert(others, first, joined) // The joined finding takes the place of the first one.
 }

@@ -36,12 +36,7 @@ func Triage(d *config.Desired, s *state.Snapshot) (causes, others []Finding) {
 	)
 	for _, f := range all {
 		if f.Code == "rf_below_min_isr" {
-			// A low replication factor is to blame only where writes fail although all replicas are in sync.
-			// Give the finding just those partitions. Without any, isCause rejects it.
-			f.Partitions = lists.Filter(PartitionsOf(found, UnderMinISR), func(tp state.TopicPartition) bool {
-				p := s.Partition(tp)
-				return tp.Topic == f.Topic() && len(p.OutOfSync()) == 0
-			})
+			f.Partitions = unwritableThoughInSync(s, found, f.Topic())
 		}
 		if !isCause(&f) {
 			others = append(others, f)
@@ -50,12 +45,20 @@ func Triage(d *config.Desired, s *state.Snapshot) (causes, others []Finding) {
 		f.Detail = strings.TrimSpace(h.effect(s, f.Partitions) + f.Detail)
 		causes = append(causes, f)
 	}
-	mostHarmfulFirst := func(a, b Finding) int { return slices.Compare(h.sortKey(c, &b), h.sortKey(c, &a)) }
+	mostHarmfulFirst := func(a, b Finding) int { return -slices.Compare(h.sortKey(c, &a), h.sortKey(c, &b)) }
 	slices.SortStableFunc(causes, mostHarmfulFirst)
 	h.adviseLowerMinISR(d, s, causes)
 	adviseSpread(d, others)
 	missingController, _ := MissingController(s.Unread)
 	return slices.Concat(missingController, causes, MissingVoters(s)), others
+}
+
+// unwritableThoughInSync returns the partitions of a topic that refuse writes although all their replicas are in
+// sync. A low replication factor is to blame only for these.
+func unwritableThoughInSync(s *state.Snapshot, found []Finding, topic string) []state.TopicPartition {
+	return lists.Filter(PartitionsOf(found, UnderMinISR), func(tp state.TopicPartition) bool {
+		return tp.Topic == topic && len(s.Partition(tp).OutOfSync()) == 0
+	})
 }
 
 // isCause reports whether a finding needs action now, and is not just a symptom or a risk.
@@ -64,7 +67,7 @@ func isCause(f *Finding) bool {
 	case "broker_lags":
 		return true
 	case "rf_below_min_isr":
-		return len(f.Partitions) > 0
+		return len(f.Partitions) > 0 // Triage has listed only the partitions that refuse writes for this reason.
 	case "disk_will_fill":
 		isNotFullYet := f.figure.timeLeft > 0
 		return isNotFullYet && f.figure.timeLeft < state.Day
@@ -101,8 +104,10 @@ func (h harm) effect(s *state.Snapshot, partitions []state.TopicPartition) (text
 		return !known
 	}
 	switch {
-	case text != "" || len(partitions) == 0:
+	case text != "":
 		return text
+	case len(partitions) == 0:
+		return ""
 	case slices.ContainsFunc(partitions, hasUnknownMinISR):
 		return "Clients can still read. Whether they can write is unknown.\n"
 	}

@@ -183,7 +183,9 @@ func harmToOwner(t *topicChange) {
 	if !areConsequencesKnown {
 		return
 	}
-	var harm []string // The first sentence becomes the finding's effect, and the others its detail.
+	// The first sentence of harm becomes the finding's effect, and the others its detail.
+	var harm []string
+	// The finding points to cleanup.policy, unless the number of partitions does harm.
 	attribute := "config." + state.CleanupPolicy
 	isNew := t.Action == plans.Create
 	startsWithTooMany := isNew && kind.SinglePartition && t.Partitions.After > 1
@@ -362,8 +364,8 @@ func (t *topicChange) countWords(list []*plans.Assignment) string {
 	return fmt.Sprintf("%s (the first is %s)", phrase.Count(len(list), "partition"), first)
 }
 
-// lowerRackDiversity names the partitions that will span fewer racks than now. A partition that only loses
-// replicas, and keeps each remaining one in its own rack, does not count.
+// lowerRackDiversity names the partitions that will span fewer racks than now. It skips a partition if each of its
+// replicas will be in a different rack, such as one that shrinks from 3 replicas in 3 racks to 2 in 2.
 func lowerRackDiversity(t *topicChange) {
 	countRacks := func(list []state.BrokerID) int {
 		racks := make([]string, 0, 8)

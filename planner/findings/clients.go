@@ -78,7 +78,8 @@ func grownInUse(t *topicChange) {
 	if skipWarning != "" || remapsKeysInUse {
 		const problem = "gets more partitions while it is in use"
 		f := t.warn("grown_topic_in_use", "partitions", problem, clients, skipWarning, partitionsStay)
-		// If the finding is joined to another one about the same edit, it contributes only these sentences.
+		// Several findings about the new partitions become one warning. By default, this finding would add all of its
+		// sentences to that warning. Add only those about the clients.
 		f.addition = []string{clients, skipWarning}
 	}
 }
@@ -153,25 +154,25 @@ func (t *topicChange) shareWithinBytes(p *state.Partition, bytes float64) float6
 // shareWithinAge estimates which share of a partition was written in the last ms milliseconds. The result can exceed 1.
 // It is 0 if the snapshot allows no estimate.
 func (t *topicChange) shareWithinAge(p *state.Partition, ms float64) float64 {
-	byRate := 1.0
+	upperLimit := 1.0 // This share is the whole partition.
 	if rate := p.WriteRate; rate.Known {
 		written := float64(rate.BytesPerSecond) * ms / 1000
-		byRate = t.shareWithinBytes(p, written)
+		byRate := t.shareWithinBytes(p, written)
 		// An approximate rate can be a burst, and tiny rates are reported as 1 B/s.
 		mayBeTooHigh := rate.Approximate || rate.BytesPerSecond == 1
 		if !mayBeTooHigh {
 			return byRate
 		}
+		upperLimit = byRate
 	}
-	// Without a reliable rate, assume that the records span the old retention.ms. The estimate by rate is then
-	// only an upper limit.
+	// Without a reliable rate, assume that the records span the old retention.ms.
 	retentionMs, isKnown := t.configs.Before.Number(state.RetentionMs)
 	expiresByAge := isKnown && retentionMs > 0 && t.configs.Before.Has(state.CleanupPolicy, "delete")
 	if !expiresByAge {
 		return 0
 	}
 	byRetention := ms / float64(retentionMs)
-	return min(byRate, byRetention)
+	return min(upperLimit, byRetention)
 }
 
 // warnProducers adds a finding about records that Kafka will refuse, unless nobody seems to write the topic.
@@ -227,8 +228,9 @@ func tooFewInSync(t *topicChange) {
 	if !t.updates(state.MinISRConfig) {
 		return
 	}
-	c, refusing := t.cluster, 0
-	clusterBefore, clusterAfter := c.live, c.snapshot
+	c := t.cluster
+	clusterBefore, clusterAfter := c.live, c.snapshot // c.snapshot is the predicted state with the plan.
+	refusing := 0
 	for i := range t.before.Partitions {
 		before, after := &t.before.Partitions[i], &t.after.Partitions[i]
 		wasWritable := len(before.ISR) >= clusterBefore.RequiredISR(before, c.minISR(t.before))

@@ -14,7 +14,7 @@ import (
 // cluster is the input of the rules: a state of the cluster, together with its configuration.
 type cluster struct {
 	config *config.Desired
-	// snapshot is the state to diagnose. For a plan, it is the predicted state with or without the plan.
+	// snapshot is the state to diagnose. Compare diagnoses two predicted states: one with a plan, and one without.
 	snapshot *state.Snapshot
 	// live is the state that was read, in which sizes and rates were measured. Without a plan, it is
 	// the same as snapshot.
@@ -52,8 +52,8 @@ func (c *cluster) minISR(t *state.Topic) int {
 	return topicconfig.IntValue(c.value(t, state.MinISRConfig))
 }
 
-// source returns the line that declares an attribute of a topic, or else the first line of the topic's block. It
-// is zero for an undeclared topic.
+// source returns the line that declares an attribute of a topic, or else the first line of the topic's block. For
+// an absent topic, it returns the line that declares the absence. It is zero for an undeclared topic.
 func (c *cluster) source(topic, attribute string) diag.Source {
 	if t := c.config.Topic(topic); t != nil {
 		return t.At(attribute)

@@ -86,8 +86,9 @@ func configsWithoutEffect(c *cluster) (found []Finding) {
 			// A cluster that does not report remote.storage.enable has no tiered storage.
 			canJudge := known || other == state.RemoteStorage
 			if canJudge && !condition.holds(value) {
+				shownValue := c.value(t, other) // Unlike value, this falls back to Kafka's default.
 				f := c.aboutTopic("config_without_effect", t.Name, "config."+keys[0],
-					fmt.Sprintf("ignores %s, because %s is %q", strings.Join(keys, " and "), other, c.value(t, other)),
+					fmt.Sprintf("ignores %s, because %s is %q", strings.Join(keys, " and "), other, shownValue),
 					condition.advice+" Otherwise remove the line.")
 				f.subject = t.Name + " " + strings.Join(keys, " ")
 				f.settings = lists.Map(keys, func(key string) plans.Key { return plans.TopicKey(t.Name, plans.FieldConfig, key) })
@@ -130,13 +131,13 @@ func smallSegments(c *cluster) (found []Finding) {
 // leader refuses a batch that is larger than a segment, as TestClientsOnRealKafka shows. According to
 // Kafka's source, a follower also refuses to copy such a batch (UnifiedLog.append). That was not tested.
 func smallSegment(c *cluster, t *state.Topic) *Finding {
-	// This check tolerates the size of a batch's header. Otherwise Kafka's smallest segment (1 MiB) and its default
-	// max.message.bytes (1 MiB + 12 bytes) would cause a finding.
-	const batchHeader = 12
+	// Kafka's default max.message.bytes is 1 MiB plus the 12 bytes of a batch's offset and length. Tolerate these
+	// bytes, so that the smallest segment (1 MiB) causes no finding with that default.
+	const logOverhead = 12
 	segmentBytes := int64(topicconfig.IntValue(c.value(t, state.SegmentBytes)))
 	batchBytes := int64(topicconfig.IntValue(c.value(t, maxBatchBytes)))
 	isUnknown := segmentBytes == 0
-	batchFits := batchBytes <= segmentBytes+batchHeader
+	batchFits := batchBytes <= segmentBytes+logOverhead
 	if isUnknown || batchFits {
 		return nil
 	}

@@ -41,19 +41,23 @@ func fillingDisks(c *cluster) []Finding {
 		who = phrase.Count(brokerCount, "broker")
 	}
 	bytes := wholeBytes(lacking)
-	f.figure = figure{value: bytes, words: phrase.Bytes(bytes), none: "nothing", timeLeft: left}
-	when := "" // The summary gives a time only if it is in the future, and the speed of each growing topic is known.
-	hasUnknownSpeed := func(t state.TopicGrowth) bool { return t.SpeedUnknown }
-	isAlreadyFull := left <= 0
-	if !isAlreadyFull && !slices.ContainsFunc(first.Growing(left), hasUnknownSpeed) {
-		when = sentenceIf(brokerCount > 1, ", the first") + " in " + phrase.Roughly(left)
-	}
+	f.figure = figure{value: bytes, words: phrase.Bytes(bytes), zeroWords: "nothing", timeLeft: left}
 	for _, d := range filling {
 		if d.UsedAt(FullSoon) >= d.Capacity {
 			f.fullSoon = append(f.fullSoon, d.Broker)
 		}
 	}
-	f.Summary = fmt.Sprintf("The disks of %s fill up%s, and lack %s", who, when, f.figure.words)
+	hasUnknownSpeed := func(t state.TopicGrowth) bool { return t.SpeedUnknown }
+	isAlreadyFull := left <= 0
+	switch {
+	case isAlreadyFull || slices.ContainsFunc(first.Growing(left), hasUnknownSpeed):
+		f.Summary = fmt.Sprintf("The disks of %s fill up, and lack %s", who, f.figure.words)
+	case brokerCount > 1:
+		f.Summary = fmt.Sprintf("The disks of %s fill up, the first in %s, and lack %s",
+			who, phrase.Roughly(left), f.figure.words)
+	default:
+		f.Summary = fmt.Sprintf("The disks of %s fill up in %s, and lack %s", who, phrase.Roughly(left), f.figure.words)
+	}
 	return []Finding{f}
 }
 
@@ -108,10 +112,12 @@ func lackingSpace(broker *state.Disk) (filling []*state.Disk, bytes float64) {
 func firstFull(filling []*state.Disk) (first *state.Disk, left time.Duration) {
 	for _, d := range filling {
 		// FullIn is costly, so call it only if d is already full one second before the earliest time found so far.
-		isFullSooner := left > 0 && d.UsedAt(left-time.Second) >= d.Capacity
-		if first == nil || isFullSooner {
+		if first == nil || d.UsedAt(left-time.Second) >= d.Capacity {
 			first = d
 			left, _ = d.FullIn()
+		}
+		if left == 0 {
+			break // No disk can be full sooner.
 		}
 	}
 	return first, left
@@ -162,9 +168,12 @@ func explainYearOfGrowth(d *state.Disk, cause state.TopicGrowth) string {
 
 // explainGrowthUntilFull says how much space a disk has free, and which topics grow most in the time that is left.
 func explainGrowthUntilFull(d *state.Disk, left time.Duration) string {
-	return fmt.Sprintf("%s has %s of %s free%s. %s",
-		fillingDiskName(d), phrase.Bytes(d.Capacity-d.Planned), phrase.Bytes(d.Capacity),
-		sentenceIf(d.Planned != d.Used, " once its moves are counted, but not its growth"), FastestGrowing(d, left))
+	freeSpace := fmt.Sprintf("%s has %s of %s free",
+		fillingDiskName(d), phrase.Bytes(d.Capacity-d.Planned), phrase.Bytes(d.Capacity))
+	if d.Planned != d.Used {
+		freeSpace += " once its moves are counted, but not its growth"
+	}
+	return freeSpace + ". " + FastestGrowing(d, left)
 }
 
 // fillingDiskName names a log dir or a whole broker at the start of a sentence.

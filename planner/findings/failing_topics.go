@@ -16,6 +16,8 @@ import (
 //
 // For example, a plan with -target topic.orders can be empty although that topic's brokers are dead. Rebuilding their
 // replicas needs these brokers in the scope.
+//
+// The argument afterPlan is the cluster that the snapshot c.With describes.
 func stillFailing(afterPlan *cluster, c Change) []Finding {
 	if c.Plan == nil {
 		return nil
@@ -53,7 +55,7 @@ func failsClients(s *state.Snapshot, tp state.TopicPartition, p *state.Partition
 		return true
 	}
 	if len(p.ISR) == len(p.Replicas) {
-		return false
+		return false // This is a shortcut for the usual case.
 	}
 	minISR, isKnown := s.Topic(tp.Topic).MinISR()
 	return isKnown && !s.Writable(p, minISR) && len(p.OutOfSync()) > 0
@@ -74,6 +76,7 @@ func (c *cluster) isGivenUp(p *state.Partition, id state.BrokerID) bool {
 // brokers that a plan must target to repair these partitions.
 func describeFailing(live *state.Snapshot, failing []state.TopicPartition, toRebuild []state.BrokerID) Finding {
 	topics := slices.Compact(lists.Map(failing, func(tp state.TopicPartition) string { return tp.Topic }))
+	// The harm only serves to word the detail. All failing partitions refuse writes, and some are also offline.
 	h := harm{offline: map[state.TopicPartition]bool{}, unwritable: lists.Set(failing)}
 	for _, tp := range failing {
 		h.offline[tp] = live.Partition(tp).Leader == state.NoLeader

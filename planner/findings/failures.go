@@ -25,28 +25,29 @@ const (
 	refusesWrites               // Too few in-sync replicas are left for acks=all.
 	survives                    // The failure does no harm.
 
-	// numEffects is the number of harmful effects, which are those before survives.
-	numEffects = survives
+	// numHarmfulEffects counts goesOffline and refusesWrites.
+	numHarmfulEffects = survives
 )
+
+func (e effect) isWorseThan(other effect) bool { return e < other }
 
 // domains are the failure domains of one kind: all brokers, all racks or all sites.
 type domains struct {
-	// impacts has the damage that the failure of each domain does.
+	// impacts has the damage that the failure of each domain does. It counts every harmed partition.
 	impacts []plans.FailureImpact
-	// numberOf has the index in impacts of each broker's domain, plus 1, so that 0 means none. Use assign and domainOf.
-	numberOf state.ByBroker[int]
-	// exposed lists, for each effect, the partitions that some failure harms in this way. It leaves out the
-	// partitions that the failure of a smaller domain harms as much, since another finding names those.
-	exposed [numEffects][]exposure
+	// indexPlusOne maps a broker to its domain's index in impacts, plus 1. It is 0 for a broker without a domain.
+	indexPlusOne state.ByBroker[int]
+	// exposed lists the harmed partitions for each effect. It leaves out those that another finding reports.
+	exposed [numHarmfulEffects][]exposure
 }
 
 // assign puts a broker into the domain with the given index in d.impacts.
-func (d *domains) assign(id state.BrokerID, domain int) { d.numberOf.Set(id, domain+1) }
+func (d *domains) assign(id state.BrokerID, domain int) { d.indexPlusOne.Set(id, domain+1) }
 
 // domainOf returns the index in d.impacts of a broker's domain, and reports whether the broker is in a domain.
 func (d *domains) domainOf(id state.BrokerID) (domain int, exists bool) {
-	number := d.numberOf.Get(id)
-	return number - 1, number > 0
+	domain = d.indexPlusOne.Get(id) - 1
+	return domain, domain >= 0
 }
 
 // exposure says that the failure of a domain harms a partition. The domain is an index in domains.impacts.
@@ -71,9 +72,9 @@ func failureDomains(c *cluster) (brokers, racks, sites *domains) {
 	for i := range c.snapshot.Topics {
 		t := &c.snapshot.Topics[i]
 		minISR := max(1, c.minISR(t))
-		existing := 0
+		numExisting := 0
 		if live := c.live.Topic(t.Name); live != nil {
-			existing = len(live.Partitions)
+			numExisting = len(live.Partitions)
 		}
 		var inSync []state.BrokerID
 		for j := range t.Partitions {
@@ -86,18 +87,14 @@ func failureDomains(c *cluster) (brokers, racks, sites *domains) {
 					inSync = append(inSync, id)
 				}
 			}
-			// Each risk is listed once. So addPartition gets the worst effect that is already reported, and lists the
-			// partition only for a worse one. The order is: weakTopics, brokers, racks, sites.
-			ofWeakTopics := survives
-			if isNew := j >= existing; isNew {
-				// One broker's failure harms a new partition only if the topic has too few replicas, which weakTopics
-				// reports. No effect is worse than goesOffline, so the partition is not listed for any broker.
-				ofWeakTopics = goesOffline
-			}
-			ofBroker := brokers.addPartition(tp, inSync, needed, ofWeakTopics)
-			ofRack := racks.addPartition(tp, inSync, needed, ofBroker)
-			worstSoFar := min(ofBroker, ofRack)
-			sites.addPartition(tp, inSync, needed, worstSoFar)
+			// If one broker's failure harms a new partition, the topic has too few replicas. weakTopics reports that.
+			existsAlready := j < numExisting
+			brokerEffect := brokers.addPartition(tp, inSync, needed, func(effect) bool { return existsAlready })
+			// A rack or a site lists the partition only if its failure is worse than that of any smaller domain.
+			rackEffect := racks.addPartition(tp, inSync, needed, func(e effect) bool { return e.isWorseThan(brokerEffect) })
+			sites.addPartition(tp, inSync, needed, func(e effect) bool {
+				return e.isWorseThan(brokerEffect) && e.isWorseThan(rackEffect)
+			})
 		}
 	}
 	return brokers, racks, sites
@@ -127,10 +124,10 @@ func groupBrokers(
 
 // addPartition adds a partition to the impact of each domain whose failure harms it, and returns the worst effect.
 // The argument needed is how many replicas must be in sync for acks=all.
-//
-// The argument reported is the worst effect on the partition that another finding already names. Only a worse effect
-// adds the partition to d.exposed.
-func (d *domains) addPartition(tp state.TopicPartition, inSync []state.BrokerID, needed int, reported effect) effect {
+// shouldList decides whether a harmful effect also adds the partition to d.exposed.
+func (d *domains) addPartition(
+	tp state.TopicPartition, inSync []state.BrokerID, needed int, shouldList func(effect) bool,
+) effect {
 	if len(d.impacts) == 0 {
 		return survives
 	}
@@ -142,15 +139,18 @@ func (d *domains) addPartition(tp state.TopicPartition, inSync []state.BrokerID,
 	}
 	slices.Sort(replicaDomains)
 	worst := survives
-	// Each pass takes all replicas of one domain. For [0 0 2], domain 0 loses two replicas, and domain 2 loses one.
-	for len(replicaDomains) > 0 {
-		domain, lost := replicaDomains[0], 0
-		for len(replicaDomains) > 0 && replicaDomains[0] == domain {
-			replicaDomains = replicaDomains[1:]
-			lost++
+	for i, domain := range replicaDomains {
+		if isRepeat := i > 0 && domain == replicaDomains[i-1]; isRepeat {
+			continue
+		}
+		lost := 0
+		for _, other := range replicaDomains {
+			if other == domain {
+				lost++
+			}
 		}
 		e := d.addLoss(domain, tp, len(inSync), lost, needed)
-		if e < reported {
+		if e != survives && shouldList(e) {
 			d.exposed[e] = append(d.exposed[e], exposure{tp, domain})
 		}
 		worst = min(worst, e)
@@ -204,10 +204,16 @@ func WorstFailures(d *config.Desired, s *state.Snapshot) (broker, rack, site *pl
 }
 
 // failureRisks names the partitions that go offline, or refuse writes, if one broker, rack or site fails.
+// A finding has no partitions if other findings report them all. Diagnose drops such a finding.
 func failureRisks(c *cluster) (found []Finding) {
 	brokers, racks, sites := failureDomains(c)
-	for e := range numEffects {
-		for _, r := range []*failureRisk{{c, brokers, "broker", e}, {c, racks, "rack", e}, {c, sites, "site", e}} {
+	for e := range numHarmfulEffects {
+		risks := []*failureRisk{
+			{cluster: c, domains: brokers, noun: "broker", effect: e},
+			{cluster: c, domains: racks, noun: "rack", effect: e},
+			{cluster: c, domains: sites, noun: "site", effect: e},
+		}
+		for _, r := range risks {
 			if len(r.impacts) >= 2 && r.harmed(r.worstDomain()) > 0 {
 				found = append(found, r.finding())
 			}
@@ -295,8 +301,9 @@ func (r *failureRisk) detail(list []exposure) string {
 // markIfWorse reports whether a plan makes the risk worse. If so, it adds the comparison to the finding f. The
 // argument old is the same finding before the plan, or nil.
 //
-// The risk is worse if the worst failure harms more partitions, or if all failures together do. For example, if the
-// failures of three racks harm 5, 2 and 1 partitions now, then 5, 2 and 2 is worse, but 5, 1 and 2 is not.
+// The risk is worse if both of these hold:
+//   - The plan exposes another partition (see newExposures).
+//   - The worst failure harms more partitions, or all failures together do.
 func (r *failureRisk) markIfWorse(f, old *Finding) bool {
 	// Without an old finding, compare with a cluster in which no failure does any harm.
 	harmless := &domains{impacts: make([]plans.FailureImpact, len(r.impacts))}
@@ -304,20 +311,34 @@ func (r *failureRisk) markIfWorse(f, old *Finding) bool {
 	if old != nil {
 		before = old.risk
 	}
-	wasExposed := lists.Set(before.exposed[r.effect])
-	// A newly exposed partition counts only if its domain's failure now harms more partitions than before.
-	addsHarm := func(e exposure) bool { return !wasExposed[e] && r.harmed(e.domain) > before.harmed(e.domain) }
-	added := lists.Filter(r.exposed[r.effect], addsHarm)
+	added := r.newExposures(before)
 	if len(added) == 0 {
 		return false
 	}
-	harmedBefore := before.harmed(before.worstDomain())
-	worstCaseGrows := r.harmed(r.worstDomain()) > harmedBefore
-	totalGrows := r.total() > before.total()
-	if !worstCaseGrows && !totalGrows {
+	if !r.hasLargerWorstCase(before) && r.total() <= before.total() {
 		return false
 	}
-	if !worstCaseGrows {
+	r.describeGrowth(f, before, added)
+	return true
+}
+
+// newExposures returns the exposures that the plan adds. It skips the domains whose failure harms no more partitions
+// than before, because there the plan only exchanges one partition for another.
+func (r *failureRisk) newExposures(before *failureRisk) []exposure {
+	wasExposed := lists.Set(before.exposed[r.effect])
+	return lists.Filter(r.exposed[r.effect], func(e exposure) bool {
+		return !wasExposed[e] && r.harmed(e.domain) > before.harmed(e.domain)
+	})
+}
+
+func (r *failureRisk) hasLargerWorstCase(before *failureRisk) bool {
+	return r.harmed(r.worstDomain()) > before.harmed(before.worstDomain())
+}
+
+// describeGrowth rewrites the finding f, so that it names the added exposures and the figure without the plan.
+func (r *failureRisk) describeGrowth(f *Finding, before *failureRisk, added []exposure) {
+	harmedBefore := before.harmed(before.worstDomain())
+	if !r.hasLargerWorstCase(before) {
 		// The summary describes the worst case, which has not grown. Describe the worst failure that has grown instead.
 		byHarm := func(a, b exposure) int { return cmp.Compare(r.harmed(a.domain), r.harmed(b.domain)) }
 		domain := slices.MaxFunc(added, byHarm).domain
@@ -326,7 +347,6 @@ func (r *failureRisk) markIfWorse(f, old *Finding) bool {
 	}
 	f.Summary += " (" + countFigure(harmedBefore).words + " without this plan)"
 	f.Detail, f.newlyAffected = r.detail(added), exposedTopics(added)
-	return true
 }
 
 // advice says how the given topics can survive the failure, with the brokers that the cluster has. If the topics need
@@ -336,15 +356,16 @@ func (r *failureRisk) advice(topics []string) string {
 		return "Each partition needs enough replicas to meet min.insync.replicas after any one site fails. " +
 			"For example, put 2 replicas in each of two sites."
 	}
-	sizes := r.usableBrokers()
+	sizes := lists.Filter(r.usableBrokersByDomain(), func(n int) bool { return n > 0 })
 	for _, name := range topics {
 		t := r.cluster.snapshot.Topic(name)
 		survivors := r.survivorsNeeded(t)
-		switch needed, isPossible := replicasToSurvive(sizes, survivors); {
-		case !isPossible:
+		needed, isPossible := replicasToSurvive(sizes, survivors)
+		if !isPossible {
 			alternative := sentenceIf(survivors > 1, ", or lower min_insync_replicas")
 			return fmt.Sprintf("The cluster is too small to prevent that. Add a %s%s.", r.noun, alternative)
-		case needed > t.ReplicationFactor() && r.noun == "rack":
+		}
+		if needed > t.ReplicationFactor() && r.noun == "rack" {
 			return fmt.Sprintf("With %s, min.insync.replicas = %d needs %d replicas to survive a rack failure. "+
 				"Raise replication_factor, or add a rack.",
 				phrase.Count(len(sizes), "rack"), survivors, needed)
@@ -377,12 +398,7 @@ func ignoresUnevenRacks(spread config.RackSpread) bool {
 	return spread == config.SpreadKeep || spread == config.SpreadNone
 }
 
-// usableBrokers returns the number of brokers that are meant to stay, for each domain that has any.
-func (r *failureRisk) usableBrokers() []int {
-	return lists.Filter(r.usableBrokersByDomain(), func(n int) bool { return n > 0 })
-}
-
-// usableBrokersByDomain is like usableBrokers, but has an entry for every domain.
+// usableBrokersByDomain counts, for each domain, the brokers that neither drain nor are declared dead.
 func (r *failureRisk) usableBrokersByDomain() []int {
 	sizes := make([]int, len(r.impacts))
 	for _, b := range r.cluster.snapshot.Brokers {
@@ -402,8 +418,8 @@ func replicasToSurvive(sizes []int, survivors int) (factor int, isPossible bool)
 	if len(sizes) == 0 {
 		return 0, false
 	}
-	// With at most perDomain replicas in each domain, a failure takes at most that many, so survivors + perDomain
-	// replicas suffice. Find the lowest perDomain for which the domains have enough brokers for these replicas.
+	// perDomain is the most replicas that one domain holds, and so the most that one failure takes.
+	// Try each value, the lowest first, until the domains have enough brokers.
 	for perDomain := 1; perDomain <= slices.Max(sizes); perDomain++ {
 		factor = survivors + perDomain
 		places := 0

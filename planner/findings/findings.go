@@ -76,7 +76,7 @@ type Finding struct {
 	isImminent bool
 	// topic names the topic that the finding is about, if Address is that of something else, such as a principal.
 	topic string
-	// sharedBy becomes diag.Diagnostic.SharedBy.
+	// sharedBy names the topics whose changes together cause the finding.
 	sharedBy []string
 	// subject distinguishes findings with the same code. Compare uses the code and the subject to
 	// recognize the same finding before and after a plan.
@@ -93,7 +93,7 @@ type Finding struct {
 	// addition has the sentences that this finding contributes if it is joined to another finding with the same edit.
 	addition []string
 	// settings lists the declared values that the finding is about, such as one topic config or one ACL. It can be
-	// empty. The plan of a merge does not repeat an old finding if the merge changes none of these values.
+	// empty. See Change.coversSettings.
 	settings []plans.Key
 	// newlyAffected are the topics with partitions that are at risk with the plan, but not without it.
 	newlyAffected []string
@@ -124,9 +124,9 @@ type figure struct {
 	value int64
 	// words is the value as the summary shows it.
 	words string
-	// none is how the summary shows the old value if the problem is new. For example, "0" adds
-	// "(0 without this plan)". If none is "", the summary of a new problem shows no old value.
-	none string
+	// zeroWords is the value zero in words, such as "0" or "nothing". If it is set, the summary of a new problem
+	// ends like "(0 without this plan)".
+	zeroWords string
 	// timeLeft is the time until a future problem begins. The problem is also worse if that time is halved.
 	timeLeft time.Duration
 }
@@ -188,7 +188,7 @@ func Compare(d *config.Desired, c Change) (shown []Finding) {
 	for _, f := range after {
 		old := before[key{f.Code, f.subject}]
 		isFailing := f.Kind() == diag.Broken || f.Kind() == diag.Ineffective || f.failsNow
-		isFailingInScope := isFailing && f.Concerns(c.InScope) && !c.isUnrelatedMerge(f.settings)
+		isFailingInScope := isFailing && f.Concerns(c.InScope) && c.coversSettings(f.settings)
 		isNewOrWorse := f.markIfWorse(old)
 		if isNewOrWorse || c.copiesTo(f.fullSoon) || isFailingInScope {
 			shown = append(shown, f)
@@ -208,11 +208,14 @@ func (c Change) copiesTo(brokers []state.BrokerID) bool {
 	return slices.ContainsFunc(c.Plan.LogDirMoves, movesOnListed) || slices.ContainsFunc(c.Plan.Changes, copiesToListed)
 }
 
-// isUnrelatedMerge reports whether the plan is for a Git merge that changes none of the given settings. The plan for a
-// merge covers only the values that the merged commits change. The result is false if no settings are given.
-func (c Change) isUnrelatedMerge(settings []plans.Key) bool {
-	isOfMerge := c.Plan != nil && c.Plan.Scope.ByKeys
-	return isOfMerge && len(settings) > 0 && !slices.ContainsFunc(settings, c.Plan.Scope.HasKey)
+// coversSettings reports whether the plan covers a finding with the given settings. The plan for a Git merge covers
+// only the settings that the merged commits change. Other plans cover all settings.
+func (c Change) coversSettings(settings []plans.Key) bool {
+	isForMerge := c.Plan != nil && c.Plan.Scope.ByKeys
+	if isForMerge && len(settings) > 0 {
+		return slices.ContainsFunc(settings, c.Plan.Scope.HasKey)
+	}
+	return true
 }
 
 // markIfWorse reports whether a finding is new (old is nil) or worse, and then adds the old figure to its summary. A
@@ -223,7 +226,7 @@ func (f *Finding) markIfWorse(old *Finding) bool {
 	}
 	addOldFigure := func(words string) { f.Summary += sentenceIf(words != "", " (%s without this plan)", words) }
 	if old == nil {
-		addOldFigure(f.figure.none)
+		addOldFigure(f.figure.zeroWords)
 		return true
 	}
 	isVisiblyLarger := f.figure.value > old.figure.value && f.figure.words != old.figure.words

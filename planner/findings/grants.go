@@ -23,23 +23,24 @@ func ineffectiveGrants(c *cluster) (found []Finding) {
 		return nil
 	}
 	denials := lists.Filter(c.snapshot.ACLs(), func(acl state.ACL) bool { return acl.Deny })
-	undeclared := undeclaredPrincipals(c)
+	spellings := liveSpellings(c)
 	type identity struct{ code, subject string }
 	indexOf := map[identity]int{} // The values are indexes in found.
 	for i := range c.config.Principals {
 		block := &c.config.Principals[i]
-		meant := usualSpelling(block.Name, undeclared)
+		meant := usualSpelling(block.Name, spellings)
 		for _, acl := range block.ACLs {
 			// ACLs with the same mistake share one finding, which lists them all in its settings.
 			for _, f := range slices.Concat(misspellings(block.Name, meant, acl), c.uselessGrant(acl, denials)) {
 				id := identity{f.Code, f.subject}
-				if _, exists := indexOf[id]; !exists {
-					indexOf[id] = len(found)
-					f.Address, f.Source = plans.AccessAddress(c.config.GranteeOf(acl)), block.Source
-					found = append(found, f)
+				if earlier, exists := indexOf[id]; exists {
+					found[earlier].settings = append(found[earlier].settings, plans.ACLKey(acl))
+					continue
 				}
-				shared := &found[indexOf[id]]
-				shared.settings = append(shared.settings, plans.ACLKey(acl))
+				f.Address, f.Source = plans.AccessAddress(c.config.GranteeOf(acl)), block.Source
+				f.settings = append(f.settings, plans.ACLKey(acl))
+				indexOf[id] = len(found)
+				found = append(found, f)
 			}
 		}
 	}
@@ -162,8 +163,8 @@ func hostAdvice(host string) string {
 	return sentenceIf(spelling != host, "Kafka compares addresses as text. Write it as %q.", spelling)
 }
 
-// lacksTopicOf reports whether an ACL names a single topic that does not exist, and that neither ballast nor an
-// application is going to create.
+// lacksTopicOf reports whether an ACL names a single topic that does not exist, and that neither ballast nor the
+// ACL's principal is going to create.
 func (c *cluster) lacksTopicOf(acl state.ACL) bool {
 	_, isPrefix := acl.Prefix()
 	namesOneTopic := acl.Kind == state.OnTopic && !isPrefix
@@ -176,8 +177,9 @@ func (c *cluster) lacksTopicOf(acl state.ACL) bool {
 	if mayBeDeclared || needsNoBlock {
 		return false
 	}
-	if d.Mentions(acl.Name) {
-		return true // Only an absent_topic block can mention the topic here, since the checks above cover all other cases.
+	mustBeAbsent := slices.ContainsFunc(d.Absent, func(a config.AbsentTopic) bool { return a.Name == acl.Name })
+	if mustBeAbsent {
+		return true
 	}
 	if c.snapshot.IsUnread(state.PartTopic, state.PartTopicList, state.PartReplicas) {
 		return false // The topic may exist, although the snapshot lacks it.
@@ -189,11 +191,11 @@ func (c *cluster) lacksTopicOf(acl state.ACL) bool {
 	return !canCreate
 }
 
-// undeclaredPrincipals returns the principals that have live ACLs but no block. The keys are their names in lower
-// case. The result serves to find typos: if "User:App" has live ACLs, a block for "User:app" is probably misspelt.
+// liveSpellings helps to find typos in the names of principal blocks. It maps a lower-case name to the principal
+// that has live ACLs but no block. If "User:App" is such a principal, a block for "User:app" is probably misspelt.
 //
 // If the declared "User:app" has live ACLs too, both spellings are in use. The result then leaves out "User:App".
-func undeclaredPrincipals(c *cluster) map[string]string {
+func liveSpellings(c *cluster) map[string]string {
 	declared := map[string]bool{}
 	for i := range c.config.Principals {
 		declared[c.config.Principals[i].Name] = true
@@ -212,18 +214,18 @@ func undeclaredPrincipals(c *cluster) map[string]string {
 	return undeclared
 }
 
-// certificatePart matches the start of a part of a distinguished name, with the spaces around it. In
-// "CN=till , ou = shop", the second match is "l , ou = ". The match includes the character before the comma
-// (here "l"), to rule out a comma that is escaped with a backslash.
+// certificatePart matches a key of a distinguished name, such as "OU=", with the spaces around it. It has two groups:
+//  1. The comma before the key, or "" for the first key. The group starts at the last character of the previous
+//     value, because a comma after a backslash is not a separator.
+//  2. The key.
 var certificatePart = regexp.MustCompile(`(?i)(^|[^\\ ] *,) *(CN|OU|O|L|ST|C|DC|UID|STREET) *= *`)
 
 // usualSpelling returns a principal in the spelling that Kafka gives to clients. The type is "User". A certificate
 // is named as in RFC 2253, with upper-case keys and no spaces around commas. This comes from Kafka's
 // source (DefaultKafkaPrincipalBuilder), and was not tested.
 //
-// The argument undeclared comes from undeclaredPrincipals. If one of its principals differs only in case, the result
-// is that principal's spelling.
-func usualSpelling(principal string, undeclared map[string]string) string {
+// The argument spellings comes from liveSpellings. If it has the name, the result is the live spelling.
+func usualSpelling(principal string, spellings map[string]string) string {
 	kind, name, _ := strings.Cut(principal, ":")
 	if strings.EqualFold(kind, "User") {
 		kind = "User"
@@ -234,7 +236,7 @@ func usualSpelling(principal string, undeclared map[string]string) string {
 		return strings.ReplaceAll(upToComma, " ", "") + strings.ToUpper(key) + "="
 	})
 	spelling := kind + ":" + name
-	if other, exists := undeclared[strings.ToLower(spelling)]; exists {
+	if other, exists := spellings[strings.ToLower(spelling)]; exists {
 		return other
 	}
 	return spelling

@@ -26,13 +26,13 @@ const (
 	NotPreferred    = "leader_not_preferred"
 )
 
-// healthRules judge a partition. The fields one and many continue the summary after "1 partition" and "2
-// partitions". The argument minISR is the topic's min.insync.replicas, or 0 if it is unknown.
+// healthRules are the ways in which a partition can be unhealthy.
 var healthRules = []struct {
 	code      string
-	one, many string
+	one, many string // These end the summary: "1 partition" + one, or "2 partitions" + many.
 	advice    string
-	holds     func(s *state.Snapshot, p *state.Partition, minISR int) bool
+	// holds reports whether the rule applies. minISR is the topic's min.insync.replicas, or 0 if it is unknown.
+	holds func(s *state.Snapshot, p *state.Partition, minISR int) bool
 }{
 	{
 		code: Offline, one: "has no leader", many: "have no leader",
@@ -102,8 +102,12 @@ func unhealthyPartitions(c *cluster) (found []Finding) {
 	return found
 }
 
-// electionAdvice suggests an election if one of the partitions has a preferred leader that can take over. If a
-// preferred leader must not lead, which can happen after a cancelled move, it suggests the demotion instead.
+// electionAdvice returns advice for partitions that are not led by their preferred leaders. The first match counts:
+//   - A preferred leader is in sync, but is declared dead: no remedy.
+//   - A preferred leader has leaders = false: demote that broker again.
+//   - A preferred leader is in sync: run an election.
+//   - All preferred leaders are out of sync: no remedy.
+//
 // The text follows a list of partitions, so it begins with a full stop.
 func electionAdvice(d *config.Desired, s *state.Snapshot, partitions []state.TopicPartition) (string, []diag.Remedy) {
 	// A broker that is declared dead can still be running and in sync.
@@ -162,7 +166,7 @@ func ReturningLeaders(d *config.Desired, s *state.Snapshot, partitions []state.T
 
 // countFigure returns the figure of a finding that counts partitions.
 func countFigure(n int) figure {
-	return figure{value: int64(n), words: humanize.Comma(int64(n)), none: "0"}
+	return figure{value: int64(n), words: humanize.Comma(int64(n)), zeroWords: "0"}
 }
 
 // PartitionsOf returns the partitions of the first finding with the given code. It is never nil.

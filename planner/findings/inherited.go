@@ -39,14 +39,15 @@ func diagnoseInherited(c *cluster, p *plans.Plan) (found []Finding) {
 			continue
 		}
 		t := topicChange{Change: change, cluster: c, before: before, after: after}
-		// The topic's own configs do not change, so both calls pass no changes. The old values come from the topic
-		// before the plan. The new values come from the topic after the plan, which already has the new defaults.
-		t.configs = plans.NewConfigTransition(before, nil, c.inheritance)
-		t.configs.After = plans.NewConfigTransition(after, nil, c.inheritance).After
+		// The topic's own configs do not change. Only its defaults do, and the topic after the plan has the new defaults.
+		var noOwnChanges []plans.ConfigChange
+		t.configs = plans.NewConfigTransition(before, noOwnChanges, c.inheritance)
+		t.configs.After = plans.NewConfigTransition(after, noOwnChanges, c.inheritance).After
 		// An inherited change lacks the old values, because the plan does not record them per topic. Fill them in.
-		for j := range t.Config {
-			if value, known := t.configs.Before(t.Config[j].Name); known {
-				t.Config[j].Before = &value
+		for j := range change.Config {
+			inherited := &change.Config[j]
+			if value, known := t.configs.Before(inherited.Name); known {
+				inherited.Before = &value
 			}
 		}
 		applicable := inheritedRules

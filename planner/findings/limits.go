@@ -116,17 +116,19 @@ func cappedRetention(t *topicChange) {
 	if math.IsInf(newLimit.Seconds, 1) && newLimit.Bytes != oldLimit.Bytes {
 		return
 	}
-	// Without a write rate, only the size of a partition shows that retention.bytes decides.
-	isAtLimit := func(p state.Partition) bool {
-		return !p.WriteRate.Known && newLimit.IsReachedBy(t.before.WholeSize(&p))
-	}
 	why := fmt.Sprintf("retention.bytes limits each partition to %s. Raise that limit, too.", byteWords(newLimit.Bytes))
 	const clearlyShorter = 0.9 // Warn if records stay for less than 90 % of retention.ms.
 	declaredSeconds := min(newLimit.Seconds, longestAge.Seconds())
 	if kept := retainedBy(newLimit, t.before); kept.seconds < clearlyShorter*declaredSeconds {
 		problem := "keeps records for only " + kept.age() + ", although retention.ms rises"
 		t.warn("retention_capped", "config."+state.RetentionMs, problem, UsersOf(t.before).describeProducers(), why)
-	} else if slices.ContainsFunc(t.before.Partitions, isAtLimit) {
+		return
+	}
+	// If a partition's write rate is unknown, check whether its size has already reached retention.bytes.
+	isAtLimit := func(p state.Partition) bool {
+		return !p.WriteRate.Known && newLimit.IsReachedBy(t.before.WholeSize(&p))
+	}
+	if slices.ContainsFunc(t.before.Partitions, isAtLimit) {
 		t.warn("retention_capped", "config."+state.RetentionMs, "keeps no more records, although retention.ms rises", why)
 	}
 }

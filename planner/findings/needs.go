@@ -58,7 +58,11 @@ func NeedsOf(d *config.Desired, s *state.Snapshot, p *plans.Plan) Needs {
 	add := func(c *plans.Change) {
 		live := s.Topic(c.Topic)
 		n.byTopic[c.Topic] |= diag.Needs(topicCodes(c, live)...)
-		if !d.Cluster.Hosted && needsSpace(c, plans.NewConfigTransition(live, c.Config, inheritance)) {
+		if d.Cluster.Hosted {
+			return // The remaining facts are about disks.
+		}
+		configs := plans.NewConfigTransition(live, c.Config, inheritance)
+		if needsSpace(c, configs) {
 			forecastsDisks = true
 			n.byTopic[c.Topic] |= diag.Needs("disk_will_fill")
 			if hasCopies(c) {
@@ -74,8 +78,8 @@ func NeedsOf(d *config.Desired, s *state.Snapshot, p *plans.Plan) Needs {
 			add(c)
 		}
 	}
-	// A disk forecast needs the write rates of all topics, not only of those that change. Compacted topics take seconds
-	// to sample, and their rates only serve to detect a sudden rise in writes. So skip them unless a disk is low on space.
+	// A disk forecast needs the write rates of all topics, not only of those that change.
+	// Measuring a compacted topic takes seconds. So this loop adds compacted topics only if a disk is low on space.
 	isLowOnSpace := len(s.BrokersLowOnSpace()) > 0
 	for i := range s.Topics {
 		t := &s.Topics[i]
@@ -83,8 +87,8 @@ func NeedsOf(d *config.Desired, s *state.Snapshot, p *plans.Plan) Needs {
 			n.byTopic[t.Name] |= diag.Needs("disk_will_fill")
 		}
 	}
-	// The plan may have refused a deletion only because it lacked the offsets that show that the topic is empty. A
-	// refused deletion is not in p.Changes, so request the facts of its warning here. Reading them reads the offsets.
+	// Without offsets, the planner cannot see that a topic is empty, and may refuse to delete it. That deletion is then
+	// missing from p.Changes. The facts for "deleted_topic_in_use" come with the offsets, so request those facts.
 	for _, absent := range d.Absent {
 		if s.Topic(absent.Name) != nil && p.Scope.Has(plans.TopicAddress(absent.Name)) {
 			n.byTopic[absent.Name] |= diag.Needs("deleted_topic_in_use")
@@ -93,8 +97,8 @@ func NeedsOf(d *config.Desired, s *state.Snapshot, p *plans.Plan) Needs {
 	return n
 }
 
-// promotesByTraffic reports whether a plan ends the demotion of a broker, and demotes no other. Such a plan uses the
-// traffic to choose the partitions that the broker leads. A demotion is urgent, so it does not wait for a measurement.
+// promotesByTraffic reports whether a plan needs traffic rates to choose the partitions that a promoted broker leads.
+// It returns false if the plan also demotes a broker, because a demotion is too urgent to wait for a measurement.
 func promotesByTraffic(p *plans.Plan) bool {
 	endsDemotion := func(c plans.Change) bool {
 		return slices.ContainsFunc(c.Assignments, func(a plans.Assignment) bool { return a.EndsDemotion() })

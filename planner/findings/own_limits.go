@@ -9,7 +9,7 @@ import (
 	"ballast/state"
 )
 
-// This file names the quotas and broker defaults that hinder ballast itself. Kafka applies them to super users, too.
+// This file warns of quotas and broker defaults that hinder ballast itself. Kafka applies them to super users, too.
 
 // minOwnLimits has the lowest value of each limit with which ballast should work. The values are estimates, and were
 // not measured: a run opens a few connections to each broker, and reads the metadata every few seconds.
@@ -29,7 +29,7 @@ const minJournalRate = 10_000
 func limitsOfBallast(c *cluster, p *plans.Plan) (found []Finding) {
 	for _, change := range p.Values {
 		for _, v := range change.Values {
-			needed := minOwnLimits[v.Name]
+			needed := minOwnLimits[v.Name] // This is 0 for other limits, so they cause no warning.
 			if c.config.Journal.Backend == config.KafkaJournal && isByteRate(v) {
 				needed = minJournalRate
 			}
@@ -59,9 +59,11 @@ func loweredOwnLimit(c *cluster, e state.Entity, v *plans.ValueEdit) (lowered bi
 		}
 		return binding{}, false
 	}
-	for _, own := range ownClients(c.live) {
-		clients := state.Entity{Block: e.Block, Name: own.String()}
-		before, after := bindingOf(c.live, clients, v.Name), bindingOf(c.snapshot, clients, v.Name)
+	beforePlan, afterPlan := c.live, c.snapshot
+	quotaBlock := e.Block
+	for _, own := range ownClients(beforePlan) {
+		ballast := state.Entity{Block: quotaBlock, Name: own.String()}
+		before, after := bindingOf(beforePlan, ballast, v.Name), bindingOf(afterPlan, ballast, v.Name)
 		// Either the edited quota applies to ballast afterwards, or its removal lets another quota apply.
 		isCausedByEdit := after.quota == e || before.quota == e
 		if isCausedByEdit && after.limit() < before.limit() {

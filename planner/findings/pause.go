@@ -19,8 +19,11 @@ func UnguardedDisks(d *config.Desired, s *state.Snapshot, length time.Duration) 
 	for _, id := range s.LiveBrokers() {
 		for _, disk := range separateDisks(forecast.Broker(id)) {
 			peak := max(disk.Used, disk.UsedAt(length))
-			if *disk.Percent(peak) >= unguardedPercent {
-				name := fmt.Sprintf("broker %d", id) + sentenceIf(disk.Path != "", " %q", disk.Path)
+			if *disk.Percent(peak) >= unguardedPercent { // Percent never returns nil.
+				name := fmt.Sprintf("broker %d", id)
+				if disk.Path != "" {
+					name += fmt.Sprintf(" %q", disk.Path)
+				}
 				filling = append(filling, fmt.Sprintf("%s (%s free)", name, phrase.Bytes(disk.Capacity-disk.Used)))
 			}
 		}

@@ -80,7 +80,8 @@ type PlacedBroker struct {
 	// Remaining is empty unless the broker drains.
 	Remaining RemainingTopics
 	// Stuck has the partitions that the plan cannot change as declared because of this broker, by reason.
-	Stuck   map[StuckReason][]state.TopicPartition
+	Stuck map[StuckReason][]state.TopicPartition
+
 	LogDirs PlacedLogDirs
 }
 
@@ -101,7 +102,7 @@ type StuckReason int
 const (
 	Unregistered  StuckReason = iota // Kafka refuses every replica list that names the broker.
 	UnknownRack                      // The broker is down, and rack rules need its rack.
-	Restarting                       // The broker is down. A change adds it, or keeps it while removing replicas.
+	Restarting                       // The broker is down, and the change must wait until the broker is back.
 	NoOtherLeader                    // The broker has leaders = false, but still leads the partitions.
 	PinOutOfScope                    // The replicas must leave the broker, but their pins are outside of the scope.
 	Cordoned                         // The broker is cordoned, but does not drain.
@@ -130,8 +131,8 @@ type PlacedTopic struct {
 	WithoutLeaderPlace []state.TopicPartition
 	// LeaderPlaceIsClosed is true if no broker in the leader place can take a replica of the topic.
 	LeaderPlaceIsClosed bool
-	// LosingLeaderPlace are the partitions that lose their last replica in a place that leaders.required demands. That
-	// happens only to a topic outside of the plan's scope.
+	// LosingLeaderPlace are the partitions that lose their last replica in the leader place, although the topic sets
+	// leaders.required. That happens only to a topic outside of the plan's scope.
 	LosingLeaderPlace []state.TopicPartition
 	// LaggingLeaders are the partitions whose pin or leader preference names a replica that is out of sync.
 	LaggingLeaders Waiting

@@ -20,13 +20,13 @@ func incompleteDrains(p *placedPlan) (found []Finding) {
 		if len(remaining.All) == 0 {
 			continue
 		}
-		var widenScope string
+		var scopeAdvice string
 		outside := remaining.OutOfScope
 		isMerge := p.plan.Scope.ByKeys // The plan of a merge covers only the values that its commits changed.
 		if len(outside) > 0 && isMerge {
-			widenScope = fmt.Sprintf("The change is pending until the rules of %s let them move.", phrase.List("%q", outside))
+			scopeAdvice = fmt.Sprintf("The change is pending until the rules of %s let them move.", phrase.List("%q", outside))
 		} else if len(outside) > 0 {
-			widenScope = fmt.Sprintf("A plan that also covers %s may move more: add -target %s.",
+			scopeAdvice = fmt.Sprintf("A plan that also covers %s may move more: add -target %s.",
 				phrase.List("%q", outside), plans.TopicAddress(outside[0]))
 		}
 		mayBeExcluded := remaining.HasUndeclared && len(p.config.Unmanaged.Exclude) > 0
@@ -34,7 +34,7 @@ func incompleteDrains(p *placedPlan) (found []Finding) {
 			fmt.Sprintf("These topics will still have replicas on the broker: %s.", phrase.List("%q", remaining.All)),
 			sentenceIf(len(remaining.WithErrors) > 0, "Fix the errors of %s.", phrase.List("%q", remaining.WithErrors)),
 			sentenceIf(mayBeExcluded, "Topics in unmanaged.exclude stay until you remove them from that list."),
-			widenScope)
+			scopeAdvice)
 		f := p.aboutBroker("drain_incomplete", row.ID, fmt.Sprintf("Broker %d will not be empty", row.ID), detail)
 		if remaining.HasUndeclared && p.config.Unmanaged.Keeps() {
 			f.Remedies = []diag.Remedy{drainUndeclared}
@@ -117,9 +117,8 @@ func stuckPartitions(p *placedPlan) (found []Finding) {
 				summary := fmt.Sprintf(words.summary, row.ID, phrase.Count(len(stuck), "partition"))
 				detail := fmt.Sprintf(words.detail, phrase.List("%s", stuck))
 				f := p.aboutBroker(words.code, row.ID, summary, detail)
-				// If a broker is already declared dead, but this plan does not empty it, the remedy is a plan that does.
-				isRebuildLeftOut := p.config.DeclaredBroker(row.ID).Dead && !row.Drains
-				if isRebuildLeftOut {
+				isDeclaredDead := p.config.DeclaredBroker(row.ID).Dead
+				if isDeclaredDead && !row.Drains { // This plan does not empty the broker, so suggest a plan that does.
 					f.Remedies = []diag.Remedy{Rebuild(row.ID)}
 				} else if words.remedies != nil {
 					f.Remedies = words.remedies(row.ID)
@@ -265,8 +264,8 @@ func smallDomains(p *placedPlan) (found []Finding) {
 			summary := fmt.Sprintf("Broker %s will hold %.1f times as many replicas as a broker in other %ss",
 				phrase.List("%d", growing), ratio, d.Kind)
 			detail := fmt.Sprintf("Rack-aware placement requires %s in %s %q, which has few brokers (brokers in %s). "+
-				"Add brokers to the %[2]s first, or set replicas.racks so that topics avoid it.",
-				phrase.Count(d.RequiredReplicas, "replica"), d.Kind, d.Name, p.BrokersByRack)
+				"Add brokers to the %s first, or set replicas.racks so that topics avoid it.",
+				phrase.Count(d.RequiredReplicas, "replica"), d.Kind, d.Name, p.BrokersByRack, d.Kind)
 			found = append(found, aboutPlan("small_rack", summary, detail))
 		}
 	}

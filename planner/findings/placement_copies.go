@@ -34,8 +34,10 @@ func unknownSizes(p *placedPlan) []Finding {
 	return []Finding{aboutPlan("sizes_unknown", summary, "Estimates and disk space checks do not include unknown sizes.")}
 }
 
-// stuckForeignMoves names the moves of other tools that copy to a dead broker. If the journal could not be read, it
-// names none, since the moves could be ballast's own.
+// stuckForeignMoves names the moves of other tools that copy to a dead broker. Only the journal shows who started
+// a move, so there are two special cases:
+//   - If reading the journal failed, it names no move.
+//   - If the plan was made without the journal, as from a snapshot file, it names the moves but blames no tool.
 func stuckForeignMoves(p *placedPlan) []Finding {
 	if p.live.IsUnread(state.PartJournal) {
 		return nil
@@ -65,12 +67,12 @@ func slowCopies(p *placedPlan) []Finding {
 	byWriteRate := func(a, b state.TopicPartition) int { return cmp.Compare(writeRate(a), writeRate(b)) }
 	busiest := slices.MaxFunc(p.SlowCopies, byWriteRate)
 	writes := writeRate(busiest)
-	needed := max(schedule.NeededThrottle(writes), p.config.Apply.BytesPerSecond)
+	throttle := max(schedule.NeededThrottle(writes), p.config.Apply.BytesPerSecond)
 	summary := fmt.Sprintf("The copy of %s may never catch up with its producers", phrase.List("%s", p.SlowCopies))
 	f := aboutPlan("copy_too_slow", summary,
 		fmt.Sprintf("They write up to %s/s to one partition, so its copy needs %s/s. "+
 			"Set throttle to at least %s/s, which comes on top of the writes, and check that the brokers can carry both.",
-			phrase.Bytes(writes), phrase.Bytes(writes+needed), phrase.Bytes(needed)))
+			phrase.Bytes(writes), phrase.Bytes(writes+throttle), phrase.Bytes(throttle)))
 	f.Address = plans.TopicAddress(busiest.Topic)
 	return []Finding{f}
 }
@@ -109,8 +111,9 @@ func existingThrottles(p *placedPlan) []Finding {
 		with(diag.Remedy{Purpose: "To remove what is left over", Command: phrase.ClearThrottlesCommand})}
 }
 
-// lowDiskSpace returns one finding for the topics that copy to brokers with little space left at their peak. If the
-// warning is turned off for a topic, that topic gets a separate finding, which only policies see.
+// lowDiskSpace warns of copies to brokers that have little space left at their peak. The topics share one finding.
+// A topic that turns the warning off gets a finding of its own, so that this finding can be hidden without the
+// shared one. Policies still see hidden findings.
 func lowDiskSpace(p *placedPlan) (found []Finding) {
 	tight := tightDisks(p)
 	if len(tight) == 0 {

@@ -21,7 +21,7 @@ type plannedDisk struct {
 	*state.Disk
 	// copied is the bytes that the plan copies to the disk.
 	copied int64
-	// expected is the bytes that the plan's new partitions are forecast to reach on the disk.
+	// expected is the forecast growth on the disk of the topics that the plan creates or gives more partitions.
 	expected int64
 }
 
@@ -36,7 +36,8 @@ func (d plannedDisk) isNoticeable(bytes int64) bool { return bytes > state.TinyG
 // disksFarApart warns if a plan adds data to the disks, and leaves them far apart. A plan that balances the disks has
 // its own findings.
 func disksFarApart(p *placedPlan) []Finding {
-	if p.plan.Balance != nil && p.config.Balance.Uses(config.ByDisk) {
+	isBalanceInScope := p.plan.Balance != nil
+	if isBalanceInScope && p.config.Balance.Uses(config.ByDisk) {
 		return nil
 	}
 	disks := p.plannedDisks()
@@ -64,7 +65,7 @@ func disksFarApart(p *placedPlan) []Finding {
 	switch {
 	case p.config.Balance == nil:
 		f = f.with(balanceDisks)
-	case p.config.Balance.Uses(config.ByDisk): // The block would balance the disks, but this plan leaves it out.
+	case p.config.Balance.Uses(config.ByDisk): // The block would balance the disks, but it is not in the scope.
 		f.Detail += " This plan leaves out the balance block: apply that afterwards, with -target balance."
 	default:
 		f.Detail += ` To balance bytes, too, add "disk" to the list by in the balance block.`
@@ -83,7 +84,8 @@ func (p *placedPlan) plannedDisks() (disks []plannedDisk) {
 	for i, row := range p.plan.Brokers {
 		d := plannedDisk{Disk: p.Disks.Broker(row.ID), copied: row.BytesIn}
 		isUseKnown := d.Disk != nil && !d.MovesUnknownSizes
-		if !p.Brokers[i].Eligible || !isUseKnown {
+		isEligible := p.Brokers[i].Eligible // p.Brokers has the same order as p.plan.Brokers.
+		if !isEligible || !isUseKnown {
 			continue
 		}
 		if planAddsPartitions {

@@ -12,8 +12,8 @@ import (
 
 // This file names the partitions that do not follow the rules of their topic after a plan.
 
-// misplacedLeaders names the partitions that have no replica in the places that the topic prefers for leaders.
-// A place is a list of brokers, racks or sites.
+// misplacedLeaders names the partitions that have no replica in their topic's leader place, or that lose their last
+// replica there. The leader place consists of the brokers, racks or sites that the topic's leaders block lists.
 func misplacedLeaders(p *placedPlan) (found []Finding) {
 	for _, t := range p.Topics {
 		if list := t.WithoutLeaderPlace; len(list) > 0 {
@@ -47,18 +47,20 @@ func misplacedLeaders(p *placedPlan) (found []Finding) {
 
 // waitingPartitions names the partitions that a later plan can change, once some replicas have caught up.
 func waitingPartitions(p *placedPlan) (found []Finding) {
-	const advice = " Wait for %s to catch up, and plan again."
+	waitFor := func(ids []state.BrokerID) string {
+		return fmt.Sprintf("Wait for %s to catch up, and plan again.", phrase.Brokers(ids))
+	}
 	for _, t := range p.Topics {
 		if w := t.LaggingLeaders; len(w.Partitions) > 0 {
 			const problem = "the declared leader of %s is out of sync"
-			detail := fmt.Sprintf("Replicas in sync lead them for now: %s."+advice,
-				phrase.List("%s", w.Partitions), phrase.Brokers(w.Brokers))
+			detail := fmt.Sprintf("Replicas in sync lead them for now: %s. %s",
+				phrase.List("%s", w.Partitions), waitFor(w.Brokers))
 			found = append(found, t.about("leader_lags", "", problem, w.Partitions, detail))
 		}
 		if w := t.AwaitingSync; len(w.Partitions) > 0 {
 			const problem = "%s would keep no replica in sync"
-			detail := fmt.Sprintf("Nothing changes for now in %s."+advice,
-				phrase.List("%s", w.Partitions), phrase.Brokers(w.Brokers))
+			detail := fmt.Sprintf("Nothing changes for now in %s. %s",
+				phrase.List("%s", w.Partitions), waitFor(w.Brokers))
 			found = append(found, t.about(plans.AwaitsSync, "replication_factor", problem, w.Partitions, detail))
 		}
 	}

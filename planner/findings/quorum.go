@@ -26,7 +26,7 @@ const NoController = "no_controller"
 // MissingController returns the finding NoController if the unread parts of a cluster show that no controller answers.
 // The second result has the parts that are unread for other reasons.
 func MissingController(unread []state.Unread) (found []Finding, others []state.Unread) {
-	s := state.Snapshot{Unread: unread}
+	s := state.Snapshot{Unread: unread} // LacksController and FindUnread need only this field.
 	if !s.LacksController() {
 		return nil, unread
 	}
@@ -40,8 +40,8 @@ func MissingController(unread []state.Unread) (found []Finding, others []state.U
 	// Only the controller lists the moves. If it was unreachable, the reason for that unread part has the form
 	// "no answer from a controller: DETAILS", and the details name its address.
 	moves, _ := s.FindUnread(state.PartReassignments, "")
-	if address, isKnown := strings.CutPrefix(moves.Reason, state.ErrNoController.Error()+": "); isKnown {
-		f.Detail += "\nThe last controller: " + phrase.Safe(address) + "."
+	if details, hasDetails := strings.CutPrefix(moves.Reason, state.ErrNoController.Error()+": "); hasDetails {
+		f.Detail += "\nThe last controller: " + phrase.Safe(details) + "."
 	}
 	others = lists.Filter(unread, func(u state.Unread) bool {
 		isForLackOfController := u.What == state.PartReassignments || u.Reason == state.ErrNoController.Error()

@@ -17,6 +17,7 @@ import (
 )
 
 // This file compares the effective quotas of clients before and after a plan, and checks them against the traffic.
+// It also finds quotas whose principal is misspelt.
 // c.live is the cluster before the plan, and c.snapshot is the cluster after it.
 
 // binding is the quota in effect for some clients and one key, such as producer_byte_rate.
@@ -133,15 +134,18 @@ func quotaInEffect(c *cluster, e state.Entity, v *plans.ValueEdit) string {
 	if peak := c.clientTraffic()[quotaUse{allClients, v.Name}].peak(); peak > 0 {
 		return fmt.Sprintf("%s; all clients together use up to %s/s per broker", words, phrase.Bytes(peak))
 	}
-	addsToEdit := before.isInherited() || after.isInherited() || v.After == nil
-	return sentenceIf(addsToEdit, "%s", words)
+	removesValue := v.After == nil // The edit alone does not show which limit applies afterwards.
+	if before.isInherited() || after.isInherited() || removesValue {
+		return words
+	}
+	return ""
 }
 
 // quotaChanges returns the changes of quotas whose effect can be judged. It skips a change if the live quotas are
 // unknown. It also skips the quotas of an absent_principal block, since that principal has no clients to limit.
 func quotaChanges(c *cluster, p *plans.Plan) []plans.ValueChange {
 	return lists.Filter(p.Values, func(change plans.ValueChange) bool {
-		isOfAbsentPrincipal := change.Cause != "" // Other changes come from the quota's own block, and have no Cause.
+		isOfAbsentPrincipal := change.Cause != "" // Only an absent_principal block sets Cause.
 		return change.Kind() == state.Quotas && !isOfAbsentPrincipal && c.live.Values[change.Block].IsKnown()
 	})
 }

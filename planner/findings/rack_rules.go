@@ -13,7 +13,7 @@ import (
 	"ballast/state"
 )
 
-// This file has the advice for a topic whose own replicas block keeps it from surviving the failure of a rack.
+// This file has the advice for a topic that cannot survive the failure of a rack because of its placement rules.
 
 // adviceOnRackRules names the rule of a topic that prevents a safe spread over the racks. It returns "" if there is
 // no such rule.
@@ -42,7 +42,8 @@ func (r *failureRisk) adviceOnRackRules(t *state.Topic) string {
 	return r.adviceOnAllowedRacks(t, rules)
 }
 
-// adviceOnAllowedRacks returns advice if a topic's racks, brokers and class leave it too few racks, and "" otherwise.
+// adviceOnAllowedRacks returns advice if replicas.racks, replicas.brokers and replicas.class leave a topic too few
+// racks. Otherwise it returns "".
 func (r *failureRisk) adviceOnAllowedRacks(t *state.Topic, rules *config.Replicas) string {
 	var attributes []string
 	if rules.Racks != nil {
@@ -60,7 +61,8 @@ func (r *failureRisk) adviceOnAllowedRacks(t *state.Topic, rules *config.Replica
 	brokersPerRack := r.allowedBrokersPerRack(rules)
 	limit := fmt.Sprintf("Topic %q is limited to %s by %s.",
 		t.Name, phrase.Count(len(brokersPerRack), "rack"), strings.Join(attributes, " and "))
-	switch needed, isPossible := replicasToSurvive(brokersPerRack, r.survivorsNeeded(t)); {
+	needed, isPossible := replicasToSurvive(brokersPerRack, r.survivorsNeeded(t))
+	switch {
 	case !isPossible:
 		return limit + " Allow brokers in more racks."
 	case needed > t.ReplicationFactor():

@@ -11,7 +11,7 @@ import (
 	"ballast/state"
 )
 
-// If partitions refuse writes, a lower min ISR can end that without waiting for a copy. This file gives that advice.
+// This file advises a lower min ISR if that lets partitions accept writes again without waiting for a copy.
 
 // A plan gives the advice if its copies take at least slowRepairSeconds to restore writes.
 const slowRepairSeconds = 60
@@ -20,7 +20,7 @@ const slowRepairSeconds = 60
 func slowRepair(p *placedPlan) []Finding {
 	e := p.plan.Estimate
 	isSurelyQuick := e.WritableSeconds < slowRepairSeconds && e.UnknownSizes == 0
-	restoresWrites := e.Unwritable > 0
+	restoresWrites := e.Unwritable > 0 // Unwritable counts only the partitions that the plan makes writable.
 	if !restoresWrites || isSurelyQuick {
 		return nil
 	}
@@ -46,7 +46,7 @@ func lowerMinISRAdvice(d *config.Desired, s *state.Snapshot, minISRs map[string]
 	var topics []string
 	for i := range s.Topics {
 		t := &s.Topics[i]
-		value := writableMinISR(s, t, minISRs[t.Name])
+		value := writableMinISR(s, t, minISRs[t.Name]) // A missing topic has min ISR 0, so it refuses no writes.
 		// Never advise a lower min ISR for the journal. It must not lose records, and a repair can use a local journal.
 		isJournal := t.Name == d.Journal.Topic
 		if value > 0 && !isJournal && !mayNeedEligibleLeaders(s, t) {

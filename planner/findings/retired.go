@@ -23,9 +23,10 @@ func remainsOfAbsentPrincipals(c *cluster) (found []Finding) {
 	for _, absent := range c.config.AbsentPrincipals {
 		left := lists.Filter(c.snapshot.ACLs(), func(acl state.ACL) bool { return acl.Principal == absent.Name })
 		allowed, denied := plans.SplitDenials(left)
-		f := Finding{Address: plans.AbsentKey(absent.Name).Address, Source: absent.Source, subject: absent.Name}
+		base := Finding{Address: plans.AbsentKey(absent.Name).Address, Source: absent.Source, subject: absent.Name}
 		undeclarable := lists.Filter(allowed, func(acl state.ACL) bool { return !config.CanDeclare(acl) })
 		if len(undeclarable) > 0 {
+			f := base
 			f.Code = "principal_keeps_access"
 			f.Summary = fmt.Sprintf("Principal %q keeps %s", absent.Name, phrase.List("%s", undeclarable))
 			f.Detail = "ballast does not know such rules. Remove them with kafka-acls."
@@ -34,6 +35,7 @@ func remainsOfAbsentPrincipals(c *cluster) (found []Finding) {
 		if countGrants(c.snapshot, absent.Name) == countGrants(c.live, absent.Name) {
 			continue // This plan removes none of the principal's access.
 		}
+		f := base
 		f.Code = "password_stays"
 		f.Summary = fmt.Sprintf("The password or certificate of principal %q stays, if it has one", absent.Name)
 		f.Detail = "It can still log in, and do what \"User:*\" is allowed. " +
@@ -46,7 +48,7 @@ func remainsOfAbsentPrincipals(c *cluster) (found []Finding) {
 	return found
 }
 
-// countGrants returns how many ALLOW rules and plain values, such as quotas, a principal has.
+// countGrants returns the number of a principal's ALLOW rules plus the number of its settings, such as quotas.
 func countGrants(s *state.Snapshot, principal string) int {
 	n := len(lists.Filter(s.ACLs(), func(acl state.ACL) bool { return acl.Principal == principal && !acl.Deny }))
 	for _, kind := range state.ValueKinds {
@@ -66,7 +68,7 @@ func countGrants(s *state.Snapshot, principal string) int {
 func accessElsewhere(c *cluster) (found []Finding) {
 	revokedFrom := c.granteesThatOnlyLoseAccess()
 	losesAccess := lists.Set(lists.Map(revokedFrom, func(g config.Grantee) string { return g.Principal }))
-	kept := map[string][]state.ACL{} // This maps each of these principals to its remaining ALLOW rules, in any team.
+	kept := map[string][]state.ACL{} // The remaining ALLOW rules of all teams, by principal.
 	keepsAccessInTeam := map[config.Grantee]bool{}
 	for _, acl := range c.snapshot.ACLs() {
 		if !acl.Deny && losesAccess[acl.Principal] {
@@ -75,8 +77,11 @@ func accessElsewhere(c *cluster) (found []Finding) {
 		}
 	}
 	for _, g := range revokedFrom {
-		if keepsAccessInTeam[g] || len(kept[g.Principal]) == 0 {
-			continue
+		if keepsAccessInTeam[g] {
+			continue // The plan only narrows the access in this team, so it does not look like a retirement.
+		}
+		if len(kept[g.Principal]) == 0 {
+			continue // The principal loses all its ALLOW rules.
 		}
 		if slices.Contains(c.snapshot.Access.VitalPrincipals(), g.Principal) {
 			continue // The brokers or ballast may run as this principal, so never suggest retiring it.

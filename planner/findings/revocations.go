@@ -41,7 +41,7 @@ func revokedInUse(c *cluster, changes []plans.AccessChange) (found []Finding) {
 				topic:   t.Name,
 				edit:    "access",
 			}
-			// These sentences are used if the finding is joined to another one about the same edit.
+			// Warnings can join several findings into one warning. This finding then adds these sentences.
 			f.addition = append([]string{f.Summary + "."}, detail...)
 			if change := causeOf(c, changes, principal, topic); change != nil {
 				f.Address, f.Source = plans.AccessAddress(change.Grantee), change.Source
@@ -60,11 +60,13 @@ func revokedInUse(c *cluster, changes []plans.AccessChange) (found []Finding) {
 			add(principal, fmt.Sprintf("can no longer consume topic %q, which is in use", t.Name),
 				groupSentence(stopped[principal]))
 		}
-		if principal := lockedOutPrincipal(before, after, state.OpWrite, topic); principal != "" && u.mayBeWritten(t) {
+		writer := lockedOutPrincipal(before, after, state.OpWrite, topic)
+		if writer != "" && u.mayBeWritten(t) {
+			// Without traffic, warn only if the writer's ACLs name the topic. A grant on "*" is no sign of use.
 			if u.Writes.BytesPerSecond > 0 {
-				add(principal, fmt.Sprintf("can no longer write topic %q, which is in use", t.Name), u.describeProducers())
-			} else if slices.Contains(before.On(topic).NamedPrincipals(state.OpWrite), principal) {
-				add(principal, fmt.Sprintf("is the last principal that can write topic %q", t.Name),
+				add(writer, fmt.Sprintf("can no longer write topic %q, which is in use", t.Name), u.describeProducers())
+			} else if slices.Contains(before.On(topic).NamedPrincipals(state.OpWrite), writer) {
+				add(writer, fmt.Sprintf("is the last principal that can write topic %q", t.Name),
 					"Its traffic was not measured, so it can have producers.")
 			}
 		}
@@ -108,10 +110,9 @@ func lockedOutPrincipal(before, after *state.Authorizer, op state.Operation, res
 		return ""
 	}
 	likeliest := slices.MaxFunc(candidates, func(a, b string) int { return fit[a] - fit[b] })
-	fitsBestAndKeepsRight := func(principal string) bool {
-		return fit[principal] == fit[likeliest] && hasRight(after, principal)
-	}
-	if slices.ContainsFunc(candidates, fitsBestAndKeepsRight) { // That can be the likeliest principal itself.
+	bestFitting := lists.Filter(candidates, func(principal string) bool { return fit[principal] == fit[likeliest] })
+	keepsRight := func(principal string) bool { return hasRight(after, principal) }
+	if slices.ContainsFunc(bestFitting, keepsRight) {
 		return ""
 	}
 	return likeliest
@@ -126,11 +127,11 @@ func fitByPrincipal(acls *state.Authorizer, op state.Operation, resources []stat
 	for i, r := range resources {
 		named := acls.On(r).NamedPrincipals(op)
 		for _, principal := range acls.On(r).Principals(op) {
-			points := fit[principal]
+			points := 0
 			if slices.Contains(named, principal) {
-				points += 1 << i // That is more than all earlier resources together.
+				points = 1 << i // That is more than all earlier resources together.
 			}
-			fit[principal] = points
+			fit[principal] += points
 		}
 	}
 	return fit

@@ -31,10 +31,11 @@ func brokersWithoutSite(c *cluster) (found []Finding) {
 		if sites.Of(rack) != "" {
 			continue
 		}
+		if !b.Alive && rack == "" {
+			continue // The broker may have a rack. The cluster does not show it while the broker is down.
+		}
 		hasReplicas := func(t state.Topic) bool { return t.HasReplicasOn(b.ID) }
-		isRackKnown := rack != "" // A broker that is down may have a rack that the cluster does not show.
-		isDownButInUse := !b.Alive && isRackKnown && slices.ContainsFunc(c.snapshot.Topics, hasReplicas)
-		if b.Alive || isDownButInUse {
+		if b.Alive || slices.ContainsFunc(c.snapshot.Topics, hasReplicas) {
 			byRack[rack] = append(byRack[rack], b.ID)
 		}
 	}

@@ -51,14 +51,15 @@ func (r *failureRisk) topicsToSpread() []string {
 		return nil // A spread helps against the failure of a rack or a site, but not of a single broker.
 	}
 	usableBrokers := r.usableBrokersByDomain()
-	uneven := lists.Filter(r.exposed[r.effect], func(e exposure) bool {
+	partitionsAtRisk := r.exposed[r.effect]
+	uneven := lists.Filter(partitionsAtRisk, func(e exposure) bool {
 		return r.canSpread(r.cluster.snapshot.Partition(e.TopicPartition), usableBrokers)
 	})
-	return lists.Filter(exposedTopics(uneven), func(name string) bool { return lacksRackRule(r.cluster.config, name) })
+	return lists.Filter(exposedTopics(uneven), func(name string) bool { return canGetRackRule(r.cluster.config, name) })
 }
 
-// canSpread reports whether a healthy partition has at least two more replicas in one domain than in another domain
-// that has a spare broker. A domain is a rack or a site. usableBrokers has a count for each domain.
+// canSpread reports whether a partition is healthy, and has at least two more replicas in one domain than in another
+// domain that has a spare broker. A domain is a rack or a site. usableBrokers has a count for each domain.
 func (r *failureRisk) canSpread(p *state.Partition, usableBrokers []int) bool {
 	if p.InFlight() || len(p.OutOfSync()) > 0 {
 		return false
@@ -79,11 +80,13 @@ func (r *failureRisk) canSpread(p *state.Partition, usableBrokers []int) bool {
 	return false
 }
 
-// lacksRackRule reports whether a topic is undeclared, is not in unmanaged.exclude, and has no rule for its replicas
-// yet. A new defaults block can give such a topic a rack rule.
-func lacksRackRule(d *config.Desired, topic string) bool {
-	isUndeclaredJournal := topic == d.Journal.Topic && d.Topic(topic) == nil
-	isDeclared := d.Mentions(topic) && !isUndeclaredJournal // Mentions is always true for the journal's topic.
+// canGetRackRule reports whether a new defaults block can give a topic a rack rule. The topic must be undeclared,
+// must not be in unmanaged.exclude, and must have no rule for its replicas yet.
+func canGetRackRule(d *config.Desired, topic string) bool {
+	isDeclared := d.Mentions(topic)
+	if topic == d.Journal.Topic { // Mentions is always true for the journal's topic.
+		isDeclared = d.Topic(topic) != nil
+	}
 	if isDeclared || wildcard.MatchAny(d.Unmanaged.Exclude, topic) {
 		return false
 	}
@@ -96,6 +99,7 @@ func lacksRackRule(d *config.Desired, topic string) bool {
 			return false
 		}
 	}
+	// With unmanaged.replicas = "place", a topic can have a rack rule that no attribute declares.
 	return rules.Replicas.RackSpread == config.SpreadKeep
 }
 

@@ -10,7 +10,8 @@ import (
 	"ballast/state"
 )
 
-// This file has the findings about topics with tiered storage. Each claim was seen on Kafka 4.4.
+// This file has the findings about topics with tiered storage. The behavior that they describe was
+// observed on Kafka 4.4.
 
 // SizeWords describes how much data a topic has, also in tiered storage. An unknown local size counts as 0.
 func SizeWords(t *state.Topic) string { return phrase.Bytes(t.Size().Bytes) + remoteWords(t) }
@@ -18,16 +19,19 @@ func SizeWords(t *state.Topic) string { return phrase.Bytes(t.Size().Bytes) + re
 // remoteWords returns the text that follows a topic's local size, such as " on the brokers, and an unknown amount in
 // tiered storage". It returns "" if the topic has no data that is only in tiered storage.
 func remoteWords(t *state.Topic) string {
-	amount := "an unknown amount"
 	records, isCounted := t.RemoteRecords()
 	isAllLocal := isCounted && records == 0
-	switch {
-	case !t.HasRemoteData(), isAllLocal:
+	if !t.HasRemoteData() || isAllLocal {
 		return ""
+	}
+	var amount string
+	switch {
 	case t.RemoteSize().Known:
 		amount = "about " + phrase.Bytes(t.RemoteSize().Bytes)
 	case isCounted:
 		amount = phrase.Count(int(records), "record") + " of unknown size"
+	default:
+		amount = "an unknown amount"
 	}
 	return " on the brokers, and " + amount + " in tiered storage"
 }
@@ -67,8 +71,8 @@ func conflictingConfigs(c *cluster) (found []Finding) {
 			v, isShown := t.Config[key]
 			return v.Value, isShown
 		}
-		const wasTiered = false // Nothing changes here, so the rules for turning tiered storage off do not apply.
-		if conflicts := state.ConfigConflicts(shown, wasTiered); len(conflicts) > 0 {
+		const mayTurnTieringOff = false // This checks the configs as they are, not a change of them.
+		if conflicts := state.ConfigConflicts(shown, mayTurnTieringOff); len(conflicts) > 0 {
 			first := conflicts[0]
 			f := c.aboutTopic("default_conflict", t.Name, "config."+first.Key, "has invalid configs: "+first.Problem,
 				first.Advice+" Until then, no other config of the topic can change, and it cannot move under a throttle.")

@@ -13,6 +13,9 @@ import (
 )
 
 // This file names the topics whose settings make an outage or a loss of records likely.
+//
+// A plan joins the findings that the same edit of a topic causes. The fields edit and addition control that; see
+// same_edit.go.
 
 // weakTopics names the topics with risky settings. It skips undeclared topics that Kafka, ballast or an
 // application manages.
@@ -26,7 +29,8 @@ func weakTopics(c *cluster) (found []Finding) {
 		}
 		factor := t.ReplicationFactor()
 		var weak []*Finding
-		if showsReplicas := !c.snapshot.NotOffered.Replicas; showsReplicas {
+		showsReplicas := !c.snapshot.NotOffered.Replicas
+		if showsReplicas {
 			weak = append(weak, fewReplicas(c, t, factor), noSpareReplica(c, t, factor))
 		}
 		weak = append(weak, uncleanElection(c, t))
@@ -51,7 +55,7 @@ func (c *cluster) aboutTopic(code, topic, attribute, problem, detail string) *Fi
 	}
 }
 
-// fewReplicas warns of fewer than three replicas, if the cluster has enough brokers for three.
+// fewReplicas warns of fewer than three replicas, if the cluster has enough brokers for three. It skips test topics.
 func fewReplicas(c *cluster, t *state.Topic, factor int) *Finding {
 	if factor >= 3 || len(c.snapshot.Brokers) < 3 || isTestTopic(t.Name) {
 		return nil
@@ -64,7 +68,8 @@ func fewReplicas(c *cluster, t *state.Topic, factor int) *Finding {
 	}
 	f := c.aboutTopic("few_replicas", t.Name, "replication_factor", problem, effect)
 	f.Remedies = howToTurnOff(f.Code)
-	f.figure = figure{value: int64(-factor), words: strconv.Itoa(factor)} // The sign makes fewer replicas count as worse.
+	// A higher value counts as worse, so the factor is negated.
+	f.figure = figure{value: int64(-factor), words: strconv.Itoa(factor)}
 	f.edit = redundancy
 	return f
 }

@@ -64,7 +64,8 @@ func unevenLeaders(c *cluster, brokers []state.Broker) []string {
 
 // hasLeaderPreference reports whether any declared topic says where its leaders should be.
 func (c *cluster) hasLeaderPreference() bool {
-	return slices.ContainsFunc(c.config.Topics, func(t config.Topic) bool { return t.Leaders.Places() > 0 })
+	namesBrokerRackOrSite := func(t config.Topic) bool { return t.Leaders.Places() > 0 }
+	return slices.ContainsFunc(c.config.Topics, namesBrokerRackOrSite)
 }
 
 // unevenDisks gives the range of the brokers' disk use, if it is wide.

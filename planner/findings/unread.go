@@ -53,8 +53,9 @@ func UnreadForPlan(d *config.Desired, s *state.Snapshot, p *plans.Plan) []Findin
 		case state.PartOffsets:
 			return needsAny(diag.Groups | diag.Traffic)
 		default:
-			isPlainValue := u.What.ValueKind() != nil
-			return !isPlainValue // The blocks of plain values, such as quotas, have their own errors.
+			// A part with a ValueKind, such as the quotas, is declared in blocks that report their own errors.
+			hasOwnErrors := u.What.ValueKind() != nil
+			return !hasOwnErrors
 		}
 	})
 	// A cluster that refuses to list its moves is probably a hosted one, so add the advice for hosted clusters.
@@ -76,6 +77,7 @@ func unreadParts(list []state.Unread) []Finding {
 	}
 	groups := lists.GroupBy(list, func(u state.Unread) group {
 		// A broker that does not answer makes several parts unreadable, and they share one warning.
+		// Only such parts have an Address.
 		if isUnanswered := u.Address != ""; isUnanswered {
 			return group{cause: u.Cause}
 		}
@@ -102,19 +104,19 @@ func WhyUnread(same ...state.Unread) string {
 
 // partWords names parts, such as "the configs and the log dirs of broker 3".
 func partWords(list []state.Unread) string {
-	// owners has texts such as " of broker 3", in the order of their first appearance.
-	var owners []string
-	// nouns has the names of each owner's unread parts.
+	// suffixes has texts such as " of broker 3", in the order of their first appearance.
+	var suffixes []string
+	// nouns has the names of the parts that share each suffix.
 	nouns := map[string][]string{}
 	for _, same := range lists.GroupBy(list, func(u state.Unread) state.Part { return u.What }) {
-		owner := ownerWords(same)
-		if !slices.Contains(owners, owner) {
-			owners = append(owners, owner)
+		suffix := ownerWords(same)
+		if !slices.Contains(suffixes, suffix) {
+			suffixes = append(suffixes, suffix)
 		}
-		nouns[owner] = append(nouns[owner], same[0].What.Noun())
+		nouns[suffix] = append(nouns[suffix], same[0].What.Noun())
 	}
-	partsOf := func(owner string) string { return english.WordSeries(nouns[owner], "and") + owner }
-	return strings.Join(lists.Map(owners, partsOf), ", and ")
+	withNouns := func(suffix string) string { return english.WordSeries(nouns[suffix], "and") + suffix }
+	return strings.Join(lists.Map(suffixes, withNouns), ", and ")
 }
 
 // ownerWords says whom a part belongs to, such as " of brokers 1, 2". It returns "" for a part of the whole

@@ -17,8 +17,9 @@ import (
 type Users struct {
 	// Writes and Reads are the sums over all partitions. A sum is unknown if the rate of one partition is unknown.
 	Writes, Reads state.Rate
-	// Groups are the groups with offsets or members, the furthest behind first. An empty list
-	// means that the topic has none. Nil means that none was found, but some offsets could not be read.
+	// Groups are the groups with offsets or members, the furthest behind first. If no group was found:
+	//   - Groups is empty, but not nil, if all offsets were read. The topic has no groups.
+	//   - Groups is nil if some offsets could not be read. The topic may have groups.
 	Groups []Group
 
 	// Writers and Readers are the principals whose ACLs name the topic or a prefix of it, sorted. Only Usage.Of
@@ -87,9 +88,9 @@ func sumOf(a, b state.Rate) state.Rate {
 // mayBeWritten reports whether a topic has traffic or writers, or has records while its traffic is unknown. An
 // approximate rate of 0 can come from one quiet second, so it counts as unknown.
 func (u Users) mayBeWritten(t *state.Topic) bool {
-	mayHaveRecords := t.Size() != state.KnownSize(0) || t.HasRemoteData()
+	isKnownEmpty := t.Size() == state.KnownSize(0) && !t.HasRemoteData()
 	isRateUnknown := !u.Writes.Known || u.Writes.Approximate
-	return u.Writes.BytesPerSecond > 0 || len(u.Writers) > 0 || (isRateUnknown && mayHaveRecords)
+	return u.Writes.BytesPerSecond > 0 || len(u.Writers) > 0 || (isRateUnknown && !isKnownEmpty)
 }
 
 // describeClients returns a sentence for each sign that a topic is used, or "" if there is no such sign.

@@ -34,7 +34,8 @@ func ineffectiveQuotas(c *cluster) (found []Finding) {
 		}
 	}
 	for _, e := range slices.SortedFunc(maps.Keys(quotas), state.Entity.Compare) {
-		// Principal adds "User:" to the name, so a name that already begins with it has the prefix twice.
+		// A quota for the user name "User:alice" has the principal "User:User:alice". The principal that was
+		// meant is "User:alice".
 		if meant, hasTypeTwice := strings.CutPrefix(e.Principal(), "User:User:"); hasTypeTwice && len(quotas[e]) > 0 {
 			found = append(found, c.aboutValue("principal_misspelt", e, "", fmt.Sprintf("The %s limits no client", e.Words()),
 				fmt.Sprintf("Its user's name begins with \"User:\". Did you mean %q?", "User:"+meant)))
@@ -65,7 +66,8 @@ func overridingQuotas(e state.Entity) []state.Entity {
 	q := state.ParseQuotaEntity(e.Name)
 	user, hasUser := q[state.QuotaPrincipal]
 	client, hasClient := q[state.QuotaClientID]
-	// In these entities, nil stands for the default user or the default client id.
+	// In these entities, nil stands for the default user or the default client id. A missing key means that the
+	// quota does not name a user or a client id at all.
 	var preferred []state.QuotaEntity
 	switch {
 	case hasUser && !hasClient:
@@ -98,8 +100,9 @@ func hiddenDefaults(c *cluster) (found []Finding) {
 		ids := lists.Map(hiding, func(broker state.Broker) state.BrokerID { return broker.ID })
 		ownValue := plans.ValueWords(b.Entity, key, new(hiding[0].Config[key].Value))
 		summary := fmt.Sprintf("The default of %s has no effect on %s", key, phrase.Brokers(ids))
-		detail := fmt.Sprintf("Broker %d has its own value, %s. To remove it: "+
-			"kafka-configs --bootstrap-server HOST:PORT --alter --broker %[1]d --delete-config %[3]s", ids[0], ownValue, key)
+		command := fmt.Sprintf("kafka-configs --bootstrap-server HOST:PORT --alter --broker %d --delete-config %s",
+			ids[0], key)
+		detail := fmt.Sprintf("Broker %d has its own value, %s. To remove it: %s", ids[0], ownValue, command)
 		found = append(found, c.aboutValue("default_hidden", b.Entity, key, summary, detail))
 	}
 	return found

@@ -10,12 +10,12 @@ import (
 )
 
 const (
-	// A log dir counts as even if it differs from its share by less than this fraction of its
-	// capacity, whatever the tolerance is.
+	// negligible is a difference in utilization that always counts as even. For example, a log dir that is 2.5% full
+	// is even with a mean of 2%, whatever the tolerance is.
 	negligible = 0.01
-	// targetTolerance is the fraction of the tolerance that Balance aims for. The margin keeps a log
+	// toleranceFactor is the fraction of the tolerance that Balance aims for. The margin keeps a log
 	// dir from leaving the tolerance again as soon as it grows.
-	targetTolerance = 0.5
+	toleranceFactor = 0.5
 	// minMoveSize is the size of the smallest replica that is worth moving, as a fraction of its log
 	// dir's capacity.
 	minMoveSize = 1e-5
@@ -33,12 +33,12 @@ func Balance(brokers []*Broker, tolerance float64, budget int64) {
 		}
 	}
 	// The budget goes first to bringing all brokers within the tolerance. Only the rest is spent on the margin.
-	for _, goal := range []float64{tolerance, tolerance * targetTolerance} {
+	for _, goal := range []float64{tolerance, tolerance * toleranceFactor} {
 		for improved := true; improved; {
 			improved = false
 			for _, b := range uneven {
-				if copied, moved := b.improve(goal, budget); moved {
-					budget -= copied
+				if cost, moved := b.improve(goal, budget); moved {
+					budget -= cost
 					improved = true
 				}
 			}
@@ -104,7 +104,7 @@ func newBalancer(b *Broker) *balancer {
 // improve moves one replica from a fuller log dir to an emptier one. At least one of the two must
 // be outside of the tolerance. It returns the bytes that count against the budget, and whether it found
 // such a move.
-func (b *balancer) improve(tolerance float64, budget int64) (copied int64, moved bool) {
+func (b *balancer) improve(tolerance float64, budget int64) (cost int64, moved bool) {
 	// Try the fullest source and the emptiest target first.
 	slices.SortStableFunc(b.dirsToBalance, func(x, y *Dir) int { return cmp.Compare(y.utilization(), x.utilization()) })
 	for i, from := range b.dirsToBalance {
@@ -133,7 +133,7 @@ func (b *balancer) pick(from, to *Dir, budget int64) (index int, found bool) {
 	// A move can exceed that amount by this factor. At a factor of 2, the two log dirs would only
 	// swap their utilization.
 	const overshoot = 1.8
-	space := min(state.LargestCopy(to.FreeAtEnd(), b.Headroom), b.aboveMinFree(to))
+	space := min(state.LargestCopy(to.FreeForCopies(), b.Headroom), b.aboveMinFree(to))
 	maxSize := min(int64(overshoot*equalizing), space, budget)
 	surplus := (from.utilization() - b.mean) * float64(from.Total)
 	deficit := (b.mean - to.utilization()) * float64(to.Total)
@@ -141,8 +141,10 @@ func (b *balancer) pick(from, to *Dir, budget int64) (index int, found bool) {
 
 	firstWorthMoving := countUpTo(replicas, int64(minMoveSize*float64(from.Total)))
 	lastWithinIdeal := countUpTo(replicas, idealSize) - 1
-	// If no replica is both worth moving and within idealSize, this gives the smallest one that is worth moving.
-	index = max(lastWithinIdeal, firstWorthMoving)
+	index = lastWithinIdeal
+	if index < firstWorthMoving { // No replica is both worth moving and within idealSize.
+		index = firstWorthMoving
+	}
 	return index, index < len(replicas) && replicas[index].Size <= maxSize
 }
 
@@ -154,10 +156,11 @@ func (b *balancer) move(from *Dir, index int, to *Dir) (cost int64) {
 	b.movable[from] = slices.Delete(b.movable[from], index, index+1)
 	b.movable[to] = slices.Insert(b.movable[to], countUpTo(b.movable[to], r.Size), r)
 	r.put(to)
-	switch original := r.From; original {
-	case from: // The replica leaves its original log dir.
+	originalDir := r.From
+	switch {
+	case from == originalDir:
 		return r.Size
-	case to: // The replica returns.
+	case to == originalDir:
 		return -r.Size
 	}
 	return 0

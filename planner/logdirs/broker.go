@@ -23,11 +23,11 @@ type Broker struct {
 
 // Dir is a log dir. Its sizes are bytes.
 //
-// Three methods return its free space. Take a log dir with 45 GB free. The plan copies 20 GB to it, moves 5 GB from it
-// to other brokers, and moves 10 GB from it to another log dir of the same broker:
+// Three exported methods return its free space. Take a log dir with 45 GB free. The plan copies 20 GB to it, moves 5 GB
+// from it to other brokers, and moves 10 GB from it to another log dir of the same broker:
 //
 //	FreeAtStart    45 GB  before the plan's moves
-//	FreeAtEnd      30 GB  45 - 20 + 5: what is left for further copies, which cannot count on the 10 GB
+//	FreeForCopies  30 GB  45 - 20 + 5: what is left for further copies, which cannot count on the 10 GB
 //	FreeAfterPlan  40 GB  45 - 20 + 5 + 10: after all moves
 type Dir struct {
 	Path string
@@ -35,10 +35,10 @@ type Dir struct {
 	Total int64
 	// Used is the used space once the plan has ended, including data that is not Kafka's.
 	Used int64
-	// Leaving is the size of the replicas that move to other brokers. They are not in Used, but stay
-	// on the disk until their move ends.
+	// Leaving is the size of the replicas that move to other brokers, or are already moving to another
+	// log dir. They are not in Used, but stay on the disk until their move ends.
 	Leaving int64
-	// Freed is the part of Leaving that the plan's own moves free.
+	// Freed is the part of Leaving that the plan's own moves free. The rest belongs to moves that are already in flight.
 	Freed int64
 	// Reserved is further space that copies cannot count on.
 	Reserved int64
@@ -76,15 +76,28 @@ func (r *Replica) Moves() bool { return r.From != nil && r.To != r.From }
 // arrive before any replica leaves.
 func (d *Dir) Peak() int64 { return d.Used + d.movedToOtherDirs + d.Leaving }
 
-// FreeAtEnd returns the space for further copies once all moves between brokers have ended. A replica that moves to
-// another log dir still counts as present, because the moves between log dirs do not wait for one another.
-func (d *Dir) FreeAtEnd() int64 { return d.Total - d.Used - d.Reserved - d.movedToOtherDirs }
+// FreeForCopies returns the space for further copies once all moves between brokers have ended. A replica that moves
+// to another log dir still counts as present, because the moves between log dirs do not wait for one another.
+func (d *Dir) FreeForCopies() int64 { return d.Total - d.Used - d.Reserved - d.movedToOtherDirs }
 
 // FreeAtStart returns the space for copies before the plan's first move, once the moves in flight have ended.
-func (d *Dir) FreeAtStart() int64 { return d.FreeAtEnd() + d.received - d.Freed }
+func (d *Dir) FreeAtStart() int64 {
+	usedAtStart := d.staying() + d.movedToOtherDirs + d.Freed
+	return d.Total - d.Reserved - usedAtStart
+}
+
+// freeNow returns the space for copies while no copy has arrived and no replica has left. Unlike FreeAtStart, it does
+// not count on the space that the moves in flight will free.
+func (d *Dir) freeNow() int64 {
+	usedNow := d.staying() + d.movedToOtherDirs + d.Leaving
+	return d.Total - d.Reserved - usedNow
+}
+
+// staying returns the part of Used that the plan does not copy here.
+func (d *Dir) staying() int64 { return d.Used - d.received }
 
 // FreeAfterPlan returns the free bytes once all moves have ended, including those between log dirs.
-func (d *Dir) FreeAfterPlan() int64 { return d.FreeAtEnd() + d.movedToOtherDirs }
+func (d *Dir) FreeAfterPlan() int64 { return d.FreeForCopies() + d.movedToOtherDirs }
 
 // put assigns a replica to a log dir, and updates the used space.
 func (r *Replica) put(d *Dir) {
@@ -119,7 +132,7 @@ func (b *Broker) fits(size int64, d *Dir, free int64) bool {
 // aboveMinFree returns the bytes that further copies can take without leaving less than state.MinFree. The result is
 // negative if the log dir already ends with less.
 func (b *Broker) aboveMinFree(d *Dir) int64 {
-	return d.FreeAtEnd() - state.MinFree(d.Total, b.Headroom)
+	return d.FreeForCopies() - state.MinFree(d.Total, b.Headroom)
 }
 
 // Overfills reports whether the plan makes a log dir noticeably fuller, and leaves it less than state.MinFree.
@@ -134,14 +147,14 @@ func (b *Broker) Overfills(d *Dir) bool {
 // dir that has the space now to one that has it only after other replicas have left. Next it prefers one that keeps
 // state.MinFree.
 func (b *Broker) choose(size int64) *Dir {
-	var now, later []*Dir
+	var withoutWait, afterWait []*Dir
 	for _, d := range b.Dirs {
-		freeIfNothingLeaves := d.FreeAtEnd() - d.Leaving
+		freeIfNothingLeaves := d.FreeForCopies() - d.Leaving
 		switch {
 		case b.fits(size, d, freeIfNothingLeaves):
-			now = append(now, d)
-		case b.fits(size, d, d.FreeAtEnd()):
-			later = append(later, d)
+			withoutWait = append(withoutWait, d)
+		case b.fits(size, d, d.FreeForCopies()):
+			afterWait = append(afterWait, d)
 		}
 	}
 	// The lowest score wins.
@@ -154,7 +167,10 @@ func (b *Broker) choose(size int64) *Dir {
 		return -free
 	}
 	keepsMinFree := func(d *Dir) bool { return d.Total == 0 || size <= b.aboveMinFree(d) }
-	byPreference := [][]*Dir{lists.Filter(now, keepsMinFree), now, lists.Filter(later, keepsMinFree), later}
+	byPreference := [][]*Dir{
+		lists.Filter(withoutWait, keepsMinFree), withoutWait,
+		lists.Filter(afterWait, keepsMinFree), afterWait,
+	}
 	for _, dirs := range byPreference {
 		if len(dirs) > 0 {
 			return slices.MinFunc(dirs, func(x, y *Dir) int { return cmp.Compare(score(x), score(y)) })
@@ -182,7 +198,8 @@ func (b *Broker) Place() (unplaced []*Replica) {
 		r.put(d)
 		// An empty replica will grow. If it counted as 0 bytes, the same log dir would get all empty
 		// replicas. So each replica counts as at least a thousandth of the log dir.
-		expectedSize := max(d.Total, d.Used)/1000 + 1
+		dirSize := max(d.Total, d.Used) // Total is 0 if it is unknown.
+		expectedSize := dirSize/1000 + 1
 		d.expectedGrowth += max(0, expectedSize-r.Size)
 	}
 	return unplaced
@@ -211,7 +228,7 @@ func (b *Broker) DropMovesWithoutSpace() {
 		r.put(r.From)
 	}
 	for i, r := range moving {
-		if b.fits(r.Size, targets[i], targets[i].FreeAtEnd()) {
+		if b.fits(r.Size, targets[i], targets[i].FreeForCopies()) {
 			r.put(targets[i])
 		}
 	}

@@ -1,8 +1,8 @@
-// Package logdirs decides whether copies fit on the disks, and chooses their log dirs. All sizes are bytes.
+// Package logdirs decides whether new replicas fit on the disks, and chooses their log dirs. All sizes are bytes.
 //
 //	fit.go      the rule that placement, the estimate and apply share; read it first
-//	broker.go   the log dirs of arriving replicas, and of those in draining log dirs
+//	broker.go   log dirs for replicas that arrive on a broker or leave a draining log dir
 //	balance.go  moves that even out the log dirs of a broker
 //	order.go    an order of the moves in which all copies fit
-//	ledger.go   which moves must wait in a simulated run that keeps this order
+//	ledger.go   the free space during a simulated apply, and which moves must wait for space
 package logdirs

@@ -10,7 +10,7 @@ import (
 // If disk space is tight, the order of the moves decides whether all of them fit. A large copy needs more headroom than
 // a small one, and some copies need the space that others free. So the plan numbers the moves to brokers that are
 // short of space, and calls that number the move's turn. No copy takes space that a move with an earlier turn needs.
-// The first waiting move then fits once the running ones have ended, however long each copy takes.
+// So when all running moves have ended, the waiting move with the earliest turn fits.
 
 // Move is the reassignment of a partition, as far as it affects brokers that are short of space (see IsTight).
 type Move struct {
@@ -50,12 +50,9 @@ func (b *Broker) IsTight() bool {
 		if r.From != nil {
 			return false // The broker has it already.
 		}
-		// Right now, no copy has arrived yet, and no replica has left.
-		// Unlike FreeAtStart, this does not count on the moves in flight to free any space.
 		dir := r.To
 		allCopies := dir.received
-		freeNow := dir.FreeAtEnd() + allCopies - dir.Leaving
-		return !b.fits(allCopies, dir, freeNow)
+		return !b.fits(allCopies, dir, dir.freeNow())
 	})
 }
 
@@ -71,17 +68,7 @@ func (b *Broker) WaitsForSpace() bool {
 // and the log dirs that Place and Balance have chosen. The problem includes bin packing, so the search can miss a
 // solution. If it finds none, it sets BlockedBy of the moves that do not fit in the given order.
 func Order(moves []*Move) {
-	planned := func(r *Replica) *Dir { return r.To }
-	t, found := search(moves, planned, waitForPreferred)
-	if !found {
-		t, found = search(moves, planned, takeAnyDir)
-	}
-	if !found {
-		// As a last resort, pack the log dirs of the brokers on which moves had to wait.
-		if packed, fits := search(moves, packTightly(t.waiting), waitForPreferred); fits {
-			t = packed
-		}
-	}
+	t := bestTrial(moves)
 	for i, m := range t.started {
 		m.Turn = i + 1
 	}
@@ -93,6 +80,23 @@ func Order(moves []*Move) {
 			m.BlockedBy = b
 		}
 	}
+}
+
+// bestTrial tries three ways to choose the log dirs, and returns the first trial in which all moves fit. If there is
+// none, it returns the trial in which the moves keep their given order and can take any log dir.
+func bestTrial(moves []*Move) *trial {
+	planned := func(r *Replica) *Dir { return r.To }
+	if inPlannedDirs, found := search(moves, planned, waitForPreferred); found {
+		return inPlannedDirs
+	}
+	inAnyDir, found := search(moves, planned, takeAnyDir)
+	if found {
+		return inAnyDir
+	}
+	if packed, found := search(moves, packTightly(inAnyDir.waiting), waitForPreferred); found {
+		return packed
+	}
+	return inAnyDir
 }
 
 // dirFallback says what a copy does if its preferred log dir lacks the space.
@@ -136,17 +140,17 @@ func search(moves []*Move, preferred func(*Replica) *Dir, fallback dirFallback) 
 }
 
 // packTightly returns a function that gives each copy's log dir. On each broker for which a move had to wait, Pack
-// chooses the log dirs, as package placement assumes. Packing fits more copies than Place does, but leaves the log
-// dirs less even.
+// chooses the log dirs. Package placement also uses Pack, to decide whether copies fit on a broker. Packing fits more
+// copies than Place does, but leaves the log dirs less even.
 func packTightly(waiting map[*Broker][]*Move) func(*Replica) *Dir {
 	packed := map[*Replica]*Dir{}
 	for b := range waiting {
 		dirs := b.OpenDirs()
 		// Pack chooses all log dirs again, so the space of the planned copies counts as free.
-		free := lists.Map(dirs, func(d *Dir) int64 { return d.FreeAtEnd() + d.received })
+		free := lists.Map(dirs, func(d *Dir) int64 { return d.FreeForCopies() + d.received })
 		arriving := lists.Filter(b.Replicas, func(r *Replica) bool { return r.From == nil })
 		for _, r := range arriving {
-			if i := Pack(r.Size, free, b.Headroom); i >= 0 {
+			if i := Pack(r.Size, free, b.Headroom); i >= 0 { // Pack subtracts the size from free[i].
 				packed[r] = dirs[i]
 			}
 		}
@@ -217,7 +221,8 @@ func (t *trial) retry(at Location) {
 		if b.fits(m.Size, at.Dir, free) && t.choose(m.copyTo(b)) != nil {
 			t.waiting[b] = slices.Delete(t.waiting[b], i, i+1)
 			t.try(m)
-			t.retry(at) // Start over, since the free space and the waiting moves have changed.
+			// The free space and t.waiting have changed, so this loop cannot go on. Start over.
+			t.retry(at)
 			return
 		}
 	}

@@ -22,34 +22,34 @@ func (m *model) balance() (report *BalanceReport, lists []int16) {
 	if isPaused || len(m.usable) == 0 {
 		return &BalanceReport{PausedFor: absent}, m.orderFollowers()
 	}
-	b := newBalancer(m)
-	overBudget := b.run(m.Balance.MaxCopy - m.balanceBytes())
-	b.redirectForFailures()
-	// b is the balancer of the latest pass, so the loop ends once a pass changes nothing.
-	for pass := 1; pass <= maxPasses && b.changesAnyList(); pass++ {
+	latestPass := newBalancer(m)
+	overBudget := latestPass.run(m.Balance.MaxCopy - m.balanceBytes())
+	latestPass.redirectForFailures()
+	// Each further pass works on a model of its own. m collects the changes of all passes.
+	for pass := 1; pass <= maxPasses && latestPass.changesAnyList(); pass++ {
 		budget := m.Balance.MaxCopy - m.balanceBytes()
 		next := m.afterPlan()
 		next.followRules()
-		again := newBalancer(next)
+		nextPass := newBalancer(next)
 		// The last pass does not search. Otherwise the plan could end with moves that the rules would change again.
 		isLastPass := pass == maxPasses
 		if !overBudget && !isLastPass {
-			overBudget = again.run(budget)
+			overBudget = nextPass.run(budget)
 		}
 		if !next.copiesAtMost(budget) {
-			// The plan has freed disk space, which lets a rule copy more than is left of the budget.
+			// Discard this pass. The rules ignore the budget, and can copy more once the plan has freed disk space.
 			break
 		}
 		m.adopt(next)
-		b = again
+		latestPass = nextPass
 	}
 	lists = m.orderFollowers()
-	return b.report(m, overBudget), lists
+	return latestPass.report(m, overBudget), lists
 }
 
-// unavailableBrokers returns the brokers that restart, and others with replicas that are down or
-// refilling. Balancing pauses while there are any. The other brokers do extra work, so it is a bad
-// time to copy. And all shares would change again when those brokers return.
+// unavailableBrokers returns the brokers that are restarting. It also returns the brokers that are down or
+// refilling, if they have replicas. Balancing pauses while any broker is unavailable. The other brokers do extra
+// work, so it is a bad time to copy. And all shares would change again when the unavailable brokers return.
 func (m *model) unavailableBrokers() (unavailable []int16) {
 	for b, n := range m.replicas {
 		hasUnavailableReplicas := n > 0 && (m.isDown(int16(b)) || m.Brokers[b].Refills)
@@ -110,8 +110,9 @@ func (m *model) afterPlan() *model {
 	next := newModel(&in)
 	for b, d := range m.disks {
 		if d.Disk != nil {
-			freeWithoutPlan := d.Free + d.Released
-			freedByPlan := d.freeAtEnd - freeWithoutPlan // It is negative if the disk gets fuller.
+			// A new model starts with the disks as they are without the plan. Add the effect of the plan so far.
+			freeAtEndWithoutPlan := d.Free + d.Released
+			freedByPlan := d.freeAtEnd - freeAtEndWithoutPlan // It is negative if the disk gets fuller.
 			next.disks[b].freeAtEnd += freedByPlan
 			next.disks[b].arriving = d.arriving
 		}
@@ -144,17 +145,17 @@ func (m *model) adopt(next *model) {
 		}
 		m.assignAll(p, later.brokers)
 		p.leader = later.leader
-		if onlyPromotes := later.promotes && !later.balanced; onlyPromotes {
+		// Record the reason for the change.
+		switch {
+		case later.balanced:
+			p.balanced, p.balancedFor = true, later.balancedFor
+		case later.promotes:
 			p.promotes = true
-			continue
+		case p.balanced:
+			// Keep the reason from an earlier pass.
+		default:
+			// Earlier moves have let the rule EvenLeaders spread the topic better. That counts as balancing leaders.
+			p.balanced, p.balancedFor = true, LeaderCount
 		}
-		if later.balanced {
-			p.balancedFor = later.balancedFor
-		} else if !p.balanced {
-			// The first stage made this change: earlier moves have let EvenLeaders spread the topic
-			// better.
-			p.balancedFor = LeaderCount
-		}
-		p.balanced = true
 	}
 }

@@ -114,12 +114,12 @@ const (
 )
 
 // center returns the middle of a constraint's band and limit. That is the broker's share, unless
-// the rules keep the broker far from its share. The center then moves just far enough for the band
-// to include the reachable load.
+// the rules keep the broker far from its share. The center then moves toward the reachable load, until
+// the narrow band includes that load with reachMargin to spare.
 //
-// Take a share of 100 GB, a tolerance of 10 % and a reachable load of 80 GB. The narrow band extends 7 GB to each side
-// of the center. It must end at least 3 GB below the reachable load (see reachMargin). So the center can be at most
-// 7 - 3 = 4 GB above that load. The center is then 84 GB, and the band is 77 to 91 GB.
+// For example, the share is 100 GB, the tolerance is 10 GB, and the reachable load is 80 GB:
+//   - The margin is 0.3 * 10 = 3 GB, so the band's lower edge is at 80 - 3 = 77 GB.
+//   - The center is 0.7 * 10 = 7 GB above the lower edge, at 84 GB.
 func (b *balancer) center(c *constraint, m Measure) float64 {
 	offsetInTolerances := narrowWidths[m] - reachMargin
 	maxOffset := offsetInTolerances * b.Balance.Tolerance * max(c.share, c.reachable) // This is 4 GB in the example.
@@ -149,7 +149,7 @@ func (b *balancer) setLimits() {
 			c := &b.constraints[broker][m]
 			negligible := b.negligible(int16(broker), m)
 			c.perShare = 1 / max(c.share, negligible, 1)
-			const wholeTolerance = 1 + roundingError
+			const wholeTolerance = 1 + roundingError // A load exactly at the tolerance is within the limit.
 			c.limit = b.bandAround(c, m, wholeTolerance, negligible)
 			if c.limit.distanceOutside(c.load) > 0 {
 				b.triggered[m] = true
@@ -169,19 +169,20 @@ func (b *balancer) setBands(widths loads) {
 }
 
 // minBandWidth returns how far a band extends on each side, even if the broker's share is tiny. The result is in
-// the unit of the measure. The argument width is the band's usual width, as a fraction of the tolerance.
-func (b *balancer) minBandWidth(broker int16, m Measure, width float64) float64 {
+// the unit of the measure. The argument ofTolerance is the band's usual width, as a fraction of the tolerance.
+func (b *balancer) minBandWidth(broker int16, m Measure, ofTolerance float64) float64 {
 	negligible := b.negligible(broker, m)
 	if m.isCount() {
 		return negligible // The band must include the share rounded both up and down.
 	}
-	isNarrow := width <= narrowWidths[m]
+	isNarrow := ofTolerance <= narrowWidths[m]
 	if isNarrow && b.triggered[m] {
-		// Replicas move for this measure anyway. So the load should end within the tolerance, even if the
-		// tolerance is less than a negligible amount.
+		// Replicas move for this measure anyway, so even a negligible difference is worth correcting.
+		// A much smaller minimum lets the tolerance decide the width.
 		return negligible / 10
 	}
-	return negligible * width
+	// The limit extends by at least the negligible amount. The band gets its usual fraction of that.
+	return negligible * ofTolerance
 }
 
 // excess returns, for each measure, the sum of the brokers' distances from their bands, multiplied

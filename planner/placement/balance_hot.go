@@ -8,7 +8,7 @@ import "slices"
 // brokers keep their other traffic.
 //
 // A broker's share is the load that it should have. Its limit is the range around the share that the tolerance allows.
-// Its band is the range that the search tries to reach.
+// Its band is the range that the search tries to reach. Its capped load counts each hot partition as only loadCap.
 
 // searchAroundHotPartitions runs the search, and leaves the result in b. If the traffic on the brokers of hot
 // partitions falls too little, it discards the result and searches again with wider bands. It returns a checkpoint of
@@ -18,13 +18,13 @@ func (b *balancer) searchAroundHotPartitions() (start checkpoint) {
 	inBefore, outBefore := b.hotPeak(NetworkIn), b.hotPeak(NetworkOut)
 	b.search(start)
 
-	// Elections can lower a broker's outgoing traffic, but lowering incoming traffic needs copies. If the search
-	// copies 20 % of the cluster's data, the incoming traffic must fall by at least 20 %.
+	// In each direction, the traffic must fall by at least half the tolerance for the result to be kept.
+	minGain := b.Balance.Tolerance / 2
+	outGoal := outBefore * (1 - minGain)
+	// Elections can lower outgoing traffic, but lowering incoming traffic needs copies. So if the search
+	// copies 20 % of the cluster's data, the incoming traffic must also fall by at least 20 %.
 	copiedFraction := float64(b.spent) / max(1, b.totalLoad()[DiskUse])
-	minOutGain := b.Balance.Tolerance / 2
-	minInGain := max(minOutGain, copiedFraction)
-	inGoal := inBefore * (1 - minInGain)
-	outGoal := outBefore * (1 - minOutGain)
+	inGoal := inBefore * (1 - max(minGain, copiedFraction))
 	var missedGoals []Measure
 	if inBefore > 0 && b.hotPeak(NetworkIn) > inGoal {
 		missedGoals = append(missedGoals, NetworkIn)
@@ -53,10 +53,10 @@ func (b *balancer) searchWithWiderBands(start checkpoint, measures []Measure) ch
 	if stillNeedsSearch {
 		b.search(widenedStart)
 	}
-	// Keep the result only if it is closer to the original limits. The widened limits depend on the starting
-	// placement, so successive plans could otherwise alternate between two placements.
+	// Judge the result by the original limits, which start has. The widened limits depend on the starting placement,
+	// so with them successive plans could alternate between two placements.
 	if !b.isCloserToLimits(start) {
-		b.restore(widenedStart)
+		b.restore(widenedStart) // This undoes the search, but keeps the wider bands.
 	}
 	return widenedStart
 }
@@ -93,13 +93,16 @@ func (b *balancer) tolerateHotPartitions(m Measure) {
 			otherShares += c.share
 			continue
 		}
-		// If further hot partitions add more than the tolerance to the hottest one, separating them is worth the copies.
+		// Several hot partitions on one broker are worth separating, unless the hottest has nearly all of their load.
 		if worthSeparating := hot.sum > hot.highest*(1+b.Balance.Tolerance); worthSeparating {
 			continue
 		}
 		mostTolerated := float64(hot.count) * c.share
-		aboveBand, aboveShare := max(0, c.load-c.band.high), max(0, c.load-c.share)
+		// The top of this broker's band rises to its load: by 150 - 107 = 43 MB/s in the example.
+		aboveBand := max(0, c.load-c.band.high)
 		c.slackAbove = min(aboveBand, mostTolerated)
+		// The other brokers lack what this broker has above its share: 150 - 100 = 50 MB/s in the example.
+		aboveShare := max(0, c.load-c.share)
 		totalSurplus += min(aboveShare, mostTolerated)
 	}
 	for _, broker := range b.usable {

@@ -34,7 +34,7 @@ func (m Measure) isCount() bool   { return m == ReplicaCount || m == LeaderCount
 func (m Measure) isTraffic() bool { return m == NetworkIn || m == NetworkOut }
 
 // isOfLeader reports whether only leaders add to the measure. That is true of NetworkOut and LeaderCount.
-func (m Measure) isOfLeader() bool { return m >= NetworkOut }
+func (m Measure) isOfLeader() bool { return m == NetworkOut || m == LeaderCount }
 
 // loadWith returns the load that a partition with the given number of replicas puts on its leader's
 // broker. A follower has the same load, but without NetworkOut and LeaderCount.
@@ -127,9 +127,9 @@ func (b *balancer) capHeavyPartitions() {
 	const maxRepeats = 30
 	// A cap has converged once a repetition keeps this fraction of its value.
 	const converged = 0.999
-	// A capped partition exceeds the share by this fraction of the tolerance. That is just inside the
-	// narrowest band: see narrowWidths.
-	const filled = 0.6
+	// The cap is the share plus this fraction of the tolerance. With a share of 100 GB and a tolerance of 10%, the cap
+	// is 106 GB. That is just inside the narrowest band, which ends at 107 GB (see narrowWidths).
+	const toleranceUsed = 0.6
 	for m := range b.loadCap {
 		b.loadCap[m] = math.Inf(1)
 	}
@@ -145,10 +145,9 @@ func (b *balancer) capHeavyPartitions() {
 			for _, broker := range b.usable {
 				share := b.constraints[broker][m].fraction * total[m]
 				tolerated := max(b.Balance.Tolerance*share, b.negligible(broker, m))
-				newCap = max(newCap, share+filled*tolerated)
+				newCap = max(newCap, share+toleranceUsed*tolerated)
 			}
-			// Lower the cap only if that makes the heaviest partition noticeably lighter. Once there is a cap,
-			// heaviest equals it, so this compares the new cap with the previous one.
+			// Lower the cap only if the heaviest partition then counts as noticeably lighter than it does now.
 			if newCap < heaviest[m]*converged {
 				b.loadCap[m] = newCap
 				lowered = true
@@ -173,7 +172,8 @@ func (b *balancer) cappedLoad(p *partition) loads {
 	return load
 }
 
-// measureLoads sets the load of each constraint, and returns the highest load of one partition.
+// measureLoads sets the load of each constraint, and returns the highest load of one partition. Each partition
+// counts with its cappedLoad.
 func (b *balancer) measureLoads() (heaviest loads) {
 	byBroker := make([]loads, len(b.Brokers))
 	for i := range b.partitions {
@@ -283,9 +283,11 @@ func (b *balancer) waterFillTree(pool loadPool, m Measure, brokers []waterFillBr
 			// A rack or site that must hold a replica of each partition does not have to lead any.
 			bound.Min = 0
 		}
-		return waterFillNode{least: load * float64(bound.Min), most: load * float64(bound.Max), perBroker: load}
+		return waterFillNode{minLoad: load * float64(bound.Min), maxLoad: load * float64(bound.Max), perBroker: load}
 	}
-	nodes := lists.Map(pool.sample.bounds, nodeFor) // The racks come first, and then the sites.
+	// nodes has one node for each rack, followed by one node for each site.
+	nodes := lists.Map(pool.sample.bounds, nodeFor)
+	// Build the tree from the bottom: add the brokers to their racks, and then the racks to their sites.
 	for _, broker := range t.Eligible {
 		isLessPreferredLeader := m.isOfLeader() && b.leaderRank(t, broker) > b.leaderRank(t, pool.sample.leader)
 		if brokers[broker].share > 0 && !isLessPreferredLeader {
@@ -308,5 +310,5 @@ func (b *balancer) waterFillTree(pool loadPool, m Measure, brokers []waterFillBr
 	if !m.isOfLeader() {
 		total *= float64(len(pool.sample.brokers))
 	}
-	return waterFillNode{least: total, most: total, children: children}
+	return waterFillNode{minLoad: total, maxLoad: total, children: children}
 }

@@ -22,6 +22,7 @@ type MeasureReport struct {
 	// Obstacle is the reason why After is beyond the tolerance. It is "" if After.Matters is false.
 	Obstacle Obstacle
 	// Topic and Partition name the partition that is too heavy, if Obstacle is HeavyPartition.
+	// Topic is the topic's index.
 	Topic     int
 	Partition int32
 }
@@ -59,14 +60,16 @@ const (
 	NoUsefulStep Obstacle = "no_useful_move"
 )
 
-// report compares the loads before and after the plan in m. Balancing runs in several passes (see balance), so b can
-// have a later model than m. Both models must have the same placement. overBudget says whether a larger MaxCopy would
-// achieve more.
+// report compares the loads before and after the plan.
+//
+// b is the balancer of the last pass, and supplies the shares and the obstacles. m is the model of the whole plan, and
+// supplies the loads. overBudget says whether a larger MaxCopy would achieve more.
 func (b *balancer) report(m *model, overBudget bool) *BalanceReport {
 	before := make([]loads, len(m.Brokers))
 	after := make([]loads, len(m.Brokers))
 	for i := range m.partitions {
 		p := &m.partitions[i]
+		// p.Replicas has the brokers before the plan, and p.brokers has the brokers after the plan.
 		if len(p.Replicas) > 0 {
 			p.addLoad(before, p.loadWith(len(p.Replicas)), p.Replicas, p.Replicas[0])
 		}
@@ -124,8 +127,9 @@ func (d Deviation) isWorseThan(other Deviation) bool {
 
 // obstacle returns the main reason why a broker stays beyond the tolerance.
 //
-// A broker's share is its fair part of the load. Its limit is the range of loads that the tolerance allows around a
-// center. That center is the share, unless the rules keep the broker far from its share.
+//   - The share is the broker's fair part of the load.
+//   - The center is the load to aim for. It equals the share, unless the rules keep the broker far from its share.
+//   - The limit is the range of loads that the tolerance allows around the center.
 func (b *balancer) obstacle(m Measure, broker int16, overBudget bool) Obstacle {
 	c := &b.constraints[broker][m]
 	isOutsideLimit := c.limit.distanceOutside(c.load) > 0
@@ -137,7 +141,6 @@ func (b *balancer) obstacle(m Measure, broker int16, overBudget bool) Obstacle {
 	lacksSpace := func(other int16) bool {
 		return b.lackedSpace[other] && b.constraints[other][m].load < b.constraints[other][m].share
 	}
-	isSite := func(domain int16) bool { return domain > b.domains.NoRack() }
 	lacksBudget := overBudget || b.Balance.MaxCopy == 0
 	hasHeavyPartition := b.isCapped(m)
 	switch { // If several reasons apply, the first one is reported.
@@ -145,7 +148,7 @@ func (b *balancer) obstacle(m Measure, broker int16, overBudget bool) Obstacle {
 		return CopyLimit
 	case hasHeavyPartition:
 		return HeavyPartition
-	case shiftedByRules && slices.ContainsFunc(b.domainsWithoutShare(m), isSite):
+	case shiftedByRules && slices.ContainsFunc(b.domainsWithoutShare(m), b.domains.isSite):
 		return UnequalSites
 	case shiftedByRules && len(b.domainsWithoutShare(m)) > 0:
 		return UnequalRacks

@@ -16,7 +16,7 @@ import (
 //   - The excess is the weighted sum of all brokers' distances from their bands.
 //
 // A multiplier scales the penalty for a load outside of its band. The higher it is, the more the search copies for the
-// same gain. The arguments of descend are the first multiplier and the ceiling to which it can rise.
+// same gain. Each call of descend starts with one multiplier, and raises it up to a ceiling.
 type balancer struct {
 	*model
 	// constraints has the constraints of each broker.
@@ -180,6 +180,7 @@ func (b *balancer) run(budget int64) (overBudget bool) {
 	if !triggered {
 		return false
 	}
+	// This is the main search. It leaves its result in b, and returns a checkpoint for undoing it.
 	beforeSearch := b.searchAroundHotPartitions()
 	if !b.isWorthwhile(beforeSearch) {
 		b.restore(beforeSearch)
@@ -210,7 +211,8 @@ func (b *balancer) searchWithin(budget int64, start checkpoint) {
 	b.restore(start)
 	b.budget = budget
 	b.descend(initialMultiplier, compromiseMultiplier)
-	madeProgress := b.spent > 0 && b.excess().sum() < start.excess.sum()
+	copiesMoreThanRules := b.spent > 0
+	madeProgress := copiesMoreThanRules && b.excess().sum() < start.excess.sum()
 	keepResult := madeProgress || b.isWorthwhile(start)
 	if !keepResult {
 		b.restore(start)
@@ -298,21 +300,27 @@ func (b *balancer) isWorthwhile(start checkpoint) bool {
 		if !b.triggered[m] || !b.justifiesCopies(start, m) {
 			continue
 		}
-		// If the other measures got worse, their loss is subtracted from the gain in this measure.
+		// The gain in one measure counts only up to the total gain, since other measures can have got worse.
 		gain := min(totalGain, start.excess[m]-excess[m])
 		removesAThird := gain > 0 && gain >= start.excess[m]/3
 		if removesAThird {
 			return true
 		}
-		// The total excess can stay high because of a broker that no step helps. That must not hide a
-		// large gain on another broker.
-		large := b.Balance.Tolerance
-		isLargeInTotal := gain >= large*importance[m] // The excess, and so gain, is weighted by importance.
-		if isLargeInTotal && b.largestGain(start, m) >= large {
+		if b.helpsOneBrokerMuch(start, m, gain) {
 			return true
 		}
 	}
 	return false
+}
+
+// helpsOneBrokerMuch reports whether some broker has come closer to its band by at least the tolerance. That is
+// worthwhile even if another broker, which no step helps, keeps the excess high.
+//
+// The other brokers must not lose what that broker gains. So excessGain, the fall of the excess, must reach the
+// tolerance too.
+func (b *balancer) helpsOneBrokerMuch(start checkpoint, m Measure, excessGain float64) bool {
+	weightedTolerance := b.Balance.Tolerance * importance[m] // The excess is weighted in the same way.
+	return excessGain >= weightedTolerance && b.largestGain(start, m) >= b.Balance.Tolerance
 }
 
 // justifiesCopies reports whether at least one broker has gained enough in a measure to justify the copies since a
@@ -340,9 +348,11 @@ func (b *balancer) largestGain(start checkpoint, m Measure) (largest float64) {
 	return largest
 }
 
-// isCloserToLimits reports whether the loads are now closer to a checkpoint's limits, in total, than at the checkpoint.
-// Comparing the distances from the bands is not enough, since the bands depend on which measures are triggered. Each of
-// two placements could look better than the other, and successive plans would move the same replicas back and forth.
+// isCloserToLimits reports whether the loads' total distance from the limits has fallen since a checkpoint. It uses the
+// checkpoint's limits for both placements.
+//
+// This check keeps successive plans from moving the same replicas back and forth. The bands cannot do that: they depend
+// on which measures are triggered, so each of two placements can look better than the other.
 func (b *balancer) isCloserToLimits(start checkpoint) bool {
 	var gain float64
 	for _, m := range b.Balance.Measures {

@@ -43,7 +43,7 @@ const (
 
 // penalty returns the constraint's penalty at a load.
 func (c *constraint) penalty(load float64) float64 {
-	d := c.band.distanceOutside(load) * c.perShare
+	d := c.distance(load)
 	return c.multiplier * d * (d + linearPenalty)
 }
 
@@ -86,10 +86,10 @@ func (b *balancer) takeSteps(ceiling float64) (withinBands bool) {
 	rising := true
 	for round := range maxRounds {
 		before := b.excess().sum()
-		stalled := func() bool { return b.excess().sum() >= before*(1-minProgress) }
+		hasStalledSoFar := func() bool { return b.excess().sum() >= before*(1-minProgress) }
 		b.stepAll()
 		isSwapRound := !rising || round%swapEvery == 0
-		if isSwapRound && stalled() {
+		if isSwapRound && hasStalledSoFar() {
 			b.swapAll()
 		}
 		if b.isWithinBands() {
@@ -98,7 +98,7 @@ func (b *balancer) takeSteps(ceiling float64) (withinBands bool) {
 		wasRising := rising
 		rising = b.raiseMultipliers(ceiling)
 		staysAtCeiling := !wasRising && !rising
-		if staysAtCeiling && stalled() {
+		if staysAtCeiling && hasStalledSoFar() {
 			break
 		}
 	}
@@ -110,15 +110,16 @@ func (b *balancer) takeSteps(ceiling float64) (withinBands bool) {
 func (b *balancer) stepAll() {
 	const prefetchBatch = 64
 	b.round++
-	b.findUnderloaded()
+	b.updateSlopes()
 	for batch := range slices.Chunk(b.itemsToVisit(), prefetchBatch) {
 		b.prefetch(batch)
 		for _, it := range batch {
-			// A free step adds no copy and no leader change, so only a changed item can have one.
-			// For an unchanged item, canGain can rule out all steps without a search.
-			if !b.isChanged[it.index] {
-				if b.onlyFreeSteps || !b.canGain(it) {
-					continue
+			if !b.isChanged[it.index] { // The item still has its old brokers and leader.
+				if b.onlyFreeSteps {
+					continue // Any step would add a copy or a leader change.
+				}
+				if !b.canGain(it) {
+					continue // This quick test saves the search in bestStep.
 				}
 			}
 			if s, ok := b.bestStep(it); ok {
@@ -173,7 +174,7 @@ func (b *balancer) isVisited(i int) bool {
 	if i < perRound {
 		return true
 	}
-	period := uint32(len(b.items) / perRound)
+	period := uint32(len(b.items) / perRound) // With 50,000 items, a lighter item is visited every fifth round.
 	if b.isChanged[i] {
 		period = min(period, changedEvery)
 	}
@@ -181,9 +182,9 @@ func (b *balancer) isVisited(i int) bool {
 	return (uint32(b.round)+uint32(i))%period == 0
 }
 
-// findUnderloaded lists, by rack, the brokers that are below one of their bands. Such a load has a
-// negative slope. The function also stores all slopes for the round, and the lowest one of each measure.
-func (b *balancer) findUnderloaded() {
+// updateSlopes stores all slopes for the round, and the lowest slope of each measure. It also lists the
+// underloaded brokers by rack. A broker is underloaded if it is below a band, which makes that slope negative.
+func (b *balancer) updateSlopes() {
 	clear(b.underloaded)
 	b.lowestSlopes = loads{}
 	for _, broker := range b.usable {
@@ -238,12 +239,12 @@ func (b *balancer) updateMultipliers(multiplier func(m Measure, c *constraint) f
 // only if all loads are within their bands at a lower cost.
 func (b *balancer) undoMarginalSteps() {
 	const multiplierCut = 30
-	first := b.save()
-	firstCost := b.totalCost()
+	start := b.save()
+	startCost := b.totalCost()
 	b.updateMultipliers(func(_ Measure, c *constraint) float64 { return c.multiplier / multiplierCut })
 	reachedBands := b.takeSteps(maxMultiplier)
-	if !reachedBands || b.totalCost() >= firstCost {
-		b.restore(first)
+	if !reachedBands || b.totalCost() >= startCost {
+		b.restore(start)
 	}
 }
 
@@ -252,7 +253,7 @@ func (b *balancer) undoMarginalSteps() {
 // that it causes another plan.
 //
 // So if there is a heavy partition, centerTraffic brings NetworkOut closer to the shares than the bands
-// require. It copies no more bytes for that.
+// require. It copies no more bytes for that. widths has the normal width of each measure's band, as for setBands.
 func (b *balancer) centerTraffic(widths loads) {
 	const rounds = 5
 	const centeredWidth = 0.3 // Widths are fractions of the tolerance.
@@ -269,7 +270,7 @@ func (b *balancer) centerTraffic(widths loads) {
 	defer func() { b.budget = fullBudget }()
 	b.budget = b.spent // This allows no more bytes to be copied.
 	centered := widths
-	// Leader changes alone can reach this narrower band.
+	// Only NetworkOut gets a narrower band. A leader change shifts that traffic without a copy.
 	centered[NetworkOut] = centeredWidth
 	b.setBands(centered)
 	b.updateMultipliers(func(m Measure, _ *constraint) float64 {

@@ -37,10 +37,10 @@ func (s step) movesLeader() bool  { return s.newLeader != s.leader }
 // new broker for a copy gives 0.
 func (s step) addedCopies() (n int) {
 	if s.wasOn(s.from) {
-		n++
+		n++ // An old replica leaves, so a copy must replace it.
 	}
 	if s.wasOn(s.to) {
-		n--
+		n-- // The target still has its old replica, which saves a copy.
 	}
 	return n
 }
@@ -97,16 +97,16 @@ func (b *balancer) leaderDelta(it *item, broker int16, sign float64) float64 {
 	return sum
 }
 
-// replicaPenaltyBound estimates how a broker's penalty changes if it gets a replica with the given load. The
-// receiver has the broker's slopes, and the estimate is slope times load. Getting the replica adds at least
-// that much to the penalty, and losing the replica saves at most that much.
-func (l *loads) replicaPenaltyBound(load *loads) float64 {
-	return l[DiskUse]*load[DiskUse] + l[NetworkIn]*load[NetworkIn] + l[ReplicaCount]
+// replicaPenaltyBound multiplies a broker's slopes by the load of one replica. Getting the replica adds at least
+// that much to the broker's penalty. Losing the replica saves at most that much.
+func replicaPenaltyBound(slopes, load *loads) float64 {
+	// A replica's load in ReplicaCount is always 1.
+	return slopes[DiskUse]*load[DiskUse] + slopes[NetworkIn]*load[NetworkIn] + slopes[ReplicaCount]
 }
 
 // leaderPenaltyBound is like replicaPenaltyBound, for a broker that gets the leadership.
-func (l *loads) leaderPenaltyBound(load *loads) float64 {
-	return l[NetworkOut]*load[NetworkOut] + l[LeaderCount]
+func leaderPenaltyBound(slopes, load *loads) float64 {
+	return slopes[NetworkOut]*load[NetworkOut] + slopes[LeaderCount]
 }
 
 // canGain is a quick test whether any step of an unchanged item could be a gain. It uses only the
@@ -116,20 +116,20 @@ func (l *loads) leaderPenaltyBound(load *loads) float64 {
 func (b *balancer) canGain(it *item) bool {
 	load := &it.load
 	// Any change of leader costs an election, and relieves the old leader's broker.
-	oldLeaderSaves := b.slopes[it.oldLeader].leaderPenaltyBound(load)
+	oldLeaderSaves := leaderPenaltyBound(&b.slopes[it.oldLeader], load)
 	netElectionCost := it.electionCost - oldLeaderSaves
 
 	// No target for a copy is better than a broker with the lowest slope in every measure. The target can
 	// also become the leader, which counts only if it is a gain.
-	deltaIfTargetLeads := netElectionCost + b.lowestSlopes.leaderPenaltyBound(load)
-	cheapestCopy := it.copyCost + b.lowestSlopes.replicaPenaltyBound(load) + min(0, deltaIfTargetLeads)
+	deltaIfTargetLeads := netElectionCost + leaderPenaltyBound(&b.lowestSlopes, load)
+	cheapestCopy := it.copyCost + replicaPenaltyBound(&b.lowestSlopes, load) + min(0, deltaIfTargetLeads)
 
 	// Each of the item's brokers could give its replica away, or become the leader.
 	for _, broker := range it.brokers {
 		slopes := &b.slopes[broker]
-		savedByGivingAway := slopes.replicaPenaltyBound(load)
-		deltaIfBrokerLeads := netElectionCost + slopes.leaderPenaltyBound(load)
-		if savedByGivingAway > cheapestCopy || deltaIfBrokerLeads < 0 {
+		moveCanGain := replicaPenaltyBound(slopes, load) > cheapestCopy
+		electionCanGain := netElectionCost+leaderPenaltyBound(slopes, load) < 0
+		if moveCanGain || electionCanGain {
 			return true
 		}
 	}
@@ -190,28 +190,28 @@ func (f *stepFinder) considerMovesFrom(from int16) {
 	if copyDelta+f.lowestArrivalDelta(&f.lowestSlopes) >= f.bestDelta {
 		return // Even a target with the lowest slopes could not beat the best step so far.
 	}
-	// If relieving the source pays for the copy by itself, any broker is worth trying. Otherwise only an
-	// underloaded target can make the move a gain.
-	var slopesWithinBands loads // They are all 0.
-	gainsAnywhere := copyDelta+f.lowestArrivalDelta(&slopesWithinBands) < f.bestDelta
+	// Underloaded brokers are always worth trying. The other brokers have slopes of 0 at best. They are worth
+	// trying only if a target with such slopes could beat the best step so far.
+	var zeroSlopes loads
+	triesAllBrokers := copyDelta+f.lowestArrivalDelta(&zeroSlopes) < f.bestDelta
 	for i := range it.topic.groups {
 		g := &it.topic.groups[i]
 		if !f.boundsAllow(it.partition, from, g.rack) {
 			continue
 		}
 		f.considerTargets(from, f.underloaded[g.rack], copyDelta)
-		if gainsAnywhere {
+		if triesAllBrokers {
 			f.considerTargets(from, g.brokers, copyDelta)
 		}
 	}
 }
 
 // lowestArrivalDelta returns a lower bound for what a target with the given slopes adds to the
-// delta of a move. It allows for the target also becoming the leader.
+// delta of a move. It allows for the target also becoming the leader, but ignores the target's spreadDelta.
 func (f *stepFinder) lowestArrivalDelta(slopes *loads) float64 {
 	load := &f.it.load
-	replica := slopes.replicaPenaltyBound(load)
-	leader := f.handoverDelta + f.it.electionCost + slopes.leaderPenaltyBound(load)
+	replica := replicaPenaltyBound(slopes, load)
+	leader := f.handoverDelta + f.it.electionCost + leaderPenaltyBound(slopes, load)
 	if leader < 0 {
 		return replica + leader
 	}
@@ -231,7 +231,8 @@ func (f *stepFinder) considerTargets(from int16, brokers []int16, copyDelta floa
 	if f.it.relativeLoad < light && len(f.items) > manyItems {
 		triesLeft = min(triesLeft, fewBrokers)
 	}
-	seed := f.it.firstSlot + f.round // It varies by partition and by round.
+	// Start at a broker that varies by partition and by round. Go to the end of the list, and then wrap around.
+	seed := f.it.firstSlot + f.round
 	for _, piece := range rotated(brokers, seed) {
 		piece = piece[:min(triesLeft, len(piece))]
 		triesLeft -= len(piece)
@@ -315,14 +316,14 @@ func (b *balancer) takeStep(s step) {
 	}
 	counts.leaders[s.leader]--
 	counts.leaders[s.newLeader]++
-	s.leader = s.newLeader
+	s.partition.leader = s.newLeader
 	b.isChanged[s.index] = !s.keepsBrokersAndLeader()
 }
 
-// isAllowed reports whether the partition's rules, the budget and the disks allow a step. If only the target's
-// disk prevents the step, isAllowed also records that in lackedSpace.
+// isAllowed reports whether the partition's rules, the budget and the disks allow a step. If the rules and the
+// budget allow the step but the target's disk does not, isAllowed marks the target in lackedSpace.
 func (b *balancer) isAllowed(s step) bool {
-	// A free step adds no copy and no election. It can choose other targets for the ones that are planned anyway.
+	// A free step adds no copy and no election. It can give a planned copy or election another broker.
 	if mustBeFree := b.onlyFreeSteps || !s.Movable; mustBeFree {
 		addsElection := s.movesLeader() && s.leader == s.oldLeader
 		movesOldReplica := s.wasOn(s.from)
@@ -506,7 +507,7 @@ func (b *balancer) spreadDelta(it *item, broker int16, sign float64) float64 {
 	// each. If they lead 6 and 3 partitions, moving a leader saves more than its election costs. With 5 and 3, it
 	// saves less.
 	const spreadCost = 0.6
-	// A large topic can be more uneven. Its distances count in units of this fraction of the share, not in leaders.
+	// A large topic can be more uneven. With a share of 40 leaders, the cost is divided by 40 * spreadUnit = 6.
 	const spreadUnit = 0.15
 	counts := b.countsOf(it.topic)
 	share := counts.leadersPerWeight * b.weight(broker)

@@ -79,9 +79,8 @@ func (b *balancer) swappableItems() [][]*item {
 		draw := uint32(hash(uint64(i)<<16 + uint64(b.round)))
 		for _, broker := range it.brokers {
 			isAmongHeaviest := len(out[broker]) < heavySwapItems // The heaviest items come first.
-			// Each of the broker's other items is drawn with a chance of sampledSwapItems / others.
 			others := uint32(max(1, b.replicas[broker]-heavySwapItems))
-			if isAmongHeaviest || draw%others < sampledSwapItems {
+			if isAmongHeaviest || isSampled(draw, others) {
 				out[broker] = append(out[broker], it)
 			}
 		}
@@ -89,15 +88,19 @@ func (b *balancer) swappableItems() [][]*item {
 	return out
 }
 
+// isSampled is true for about sampledSwapItems of count items, if each item has a random draw.
+func isSampled(draw, count uint32) bool { return draw%count < sampledSwapItems }
+
 // bestSwap returns the swap of a broker that gains most. If no swap gains, the result's partner is
-// none. The second argument has the items that each broker offers.
+// none. items is the result of swappableItems.
 func (b *balancer) bestSwap(broker int16, items [][]*item) swap {
 	best := swap{partner: none, delta: -roundingError}
 	// Only maxPartners brokers are tried, so vary the first one by broker and by round.
 	seed := b.round<<16 + int32(broker)
 	pieces := rotated(b.usable, seed)
+	partners := slices.Concat(pieces[0], pieces[1])
 	partnersTried := 0
-	for _, partner := range slices.Concat(pieces[:]...) {
+	for _, partner := range partners {
 		if partnersTried == maxPartners {
 			break
 		}
@@ -138,12 +141,15 @@ func (b *balancer) halfSwaps(items []*item, from, to int16) (out []halfSwap) {
 		if !has(it.brokers, from) {
 			continue // An earlier swap of this round has moved the replica.
 		}
-		s := step{item: it, from: from, to: to, newLeader: it.leader}
+		newLeader := it.leader
 		if it.leader == from {
-			s.newLeader = to
+			newLeader = to
 		}
+		var s step
 		if has(it.brokers, to) {
-			s = it.leaderStep(s.newLeader)
+			s = it.leaderStep(newLeader)
+		} else {
+			s = step{item: it, from: from, to: to, newLeader: newLeader}
 		}
 		changesSomething := s.movesReplica() || s.movesLeader()
 		if !changesSomething || !b.isAllowed(s) {
@@ -154,7 +160,8 @@ func (b *balancer) halfSwaps(items []*item, from, to int16) (out []halfSwap) {
 			half.spreadDelta = b.spreadDelta(it, from, loses) + b.spreadDelta(it, to, gets)
 		}
 		for m := range Measure(measureCount) {
-			if source, target := s.endpoints(m); source != target {
+			source, target := s.endpoints(m)
+			if movesLoad := source != target; movesLoad {
 				half.moved[m] = it.load[m]
 			}
 		}
@@ -185,7 +192,7 @@ func (b *balancer) takeSwap(broker int16, s swap) {
 		return cmp.Compare(change(x), change(y))
 	})
 	for _, half := range [2]step{s.give.step, s.get.step} {
-		half.balancedFor = mostImproved
+		half.item.balancedFor = mostImproved
 		b.takeStep(half)
 	}
 }

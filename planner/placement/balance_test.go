@@ -633,7 +633,7 @@ func randomSearch(random *rand.Rand) *balancer {
 	b.budget = math.MaxInt64
 	b.setBands(narrowWidths)
 	b.updateMultipliers(func(Measure, *constraint) float64 { return math.Exp(6*random.Float64() - 4) })
-	b.findUnderloaded()
+	b.updateSlopes()
 	return b
 }
 

@@ -13,10 +13,10 @@ type waterFillBroker struct{ share, load float64 }
 // waterFillNode is a part of the cluster that carries the load of one loadPool. The root is the whole
 // cluster, and the leaves are racks. Sites are in between, if there are any.
 type waterFillNode struct {
-	// The fields least and most are the limits of the load that the node gets. They are equal in the root,
+	// minLoad and maxLoad limit the load that the node gets. They are equal in the root,
 	// which must take the whole load of the pool.
-	least, most float64
-	children    []waterFillNode
+	minLoad, maxLoad float64
+	children         []waterFillNode
 
 	// Only a rack has these fields.
 	brokers []*waterFillBroker
@@ -45,7 +45,7 @@ func waterFill(roots []waterFillNode) {
 	for range maxSweeps {
 		change := 0.0
 		for i := range roots {
-			poolLoad := roots[i].most
+			poolLoad := roots[i].maxLoad
 			change += roots[i].distribute(poolLoad)
 		}
 		if change < converged {
@@ -57,6 +57,7 @@ func waterFill(roots []waterFillNode) {
 // distribute replaces the load that the node has added to its brokers with a new amount. It returns
 // the largest change on one broker, as a fraction of its share.
 func (n *waterFillNode) distribute(amount float64) (change float64) {
+	// Find the level at which the node takes the whole amount. Each child or broker then gets its intake at that level.
 	level := findLevel(amount, n.intake)
 	for i := range n.children {
 		child := &n.children[i]
@@ -92,7 +93,7 @@ func (n *waterFillNode) intake(level float64) (sum float64) {
 
 // boundedIntake is like intake, but limits the result to the node's own bounds.
 func (n *waterFillNode) boundedIntake(level float64) float64 {
-	return clamp(n.intake(level), n.least, n.most)
+	return clamp(n.intake(level), n.minLoad, n.maxLoad)
 }
 
 // findLevel returns the level at which the function intake reaches the given amount. It uses bisection, so

@@ -9,8 +9,8 @@ import (
 // rack, one broker already has a load of 20.
 func TestTheLowestLevelRisesWithinTheBoundsOfRacks(t *testing.T) {
 	brokers := []waterFillBroker{{share: 1e3}, {share: 1e3}, {share: 1e3, load: 20}}
-	rack := waterFillNode{least: 60, most: 60, perBroker: 60}
-	root := waterFillNode{least: 120, most: 120, children: []waterFillNode{rack, rack}}
+	rack := waterFillNode{minLoad: 60, maxLoad: 60, perBroker: 60}
+	root := waterFillNode{minLoad: 120, maxLoad: 120, children: []waterFillNode{rack, rack}}
 	for i, rack := range []int{0, 1, 1} {
 		root.children[rack].addBroker(&brokers[i])
 	}
@@ -26,9 +26,9 @@ func TestTheLowestLevelRisesWithinTheBoundsOfRacks(t *testing.T) {
 func TestPoolsThatShareABrokerEndAtOneLevel(t *testing.T) {
 	brokers := []waterFillBroker{{share: 100}, {share: 100}, {share: 100}, {share: 100, load: 500}, {share: 100, load: 500}}
 	poolOn := func(racks ...[]int) waterFillNode {
-		root := waterFillNode{least: 150, most: 150}
+		root := waterFillNode{minLoad: 150, maxLoad: 150}
 		for _, members := range racks {
-			rack := waterFillNode{most: 150, perBroker: 150}
+			rack := waterFillNode{maxLoad: 150, perBroker: 150}
 			for _, b := range members {
 				rack.addBroker(&brokers[b])
 			}

@@ -37,8 +37,9 @@ func (m *model) marginalSkew(b int16, count int32) int64 {
 	return skew
 }
 
-// topicTotals has the number of a topic's replicas or leaders, and the total weight of the brokers
-// that share them. Both are zero if no broker has a weight above 1.
+// topicTotals is what marginalTopicSkew needs to compute a broker's share of a topic. units counts the topic's
+// replicas or leaders. weight is the total weight of the brokers that share them. The zero value means that shares
+// are not used, as when no broker has a weight above 1.
 //
 // The brokers in Topic.Unusable add their weight too. Otherwise a broker that restarts, or that drains
 // outside of the plan's scope, would change all shares and so cause moves.
@@ -60,7 +61,8 @@ func (m *model) marginalTopicSkew(totals topicTotals, b int16, count int32) int6
 		after := before + totals.weight
 		roundsShareUp := before < share && share < after
 		if roundsShareUp {
-			// This is the slope of count² / weight at the exact share, which is the same for all brokers.
+			// For a broker of weight w, the skew count² / w has the slope 2·count / w. At the exact share,
+			// count is totals.units·w / totals.weight. So w cancels out, and all brokers get the same cost.
 			return 2 * totals.units * fixedPoint / totals.weight
 		}
 	}

@@ -1,10 +1,10 @@
 // Package placement decides which broker holds which replica, and which replica is the
 // preferred leader: the first in a partition's replica list. The package works on indexes, not
 // on Kafka's names and ids. It always gives the same answer to the same problem.
-// docs/explanations/placement.md has examples.
+// A copy is a replica whose data must be copied to a new broker. docs/explanations/placement.md has examples.
 //
 // Read problem.go for the input and the output, then solve.go. The solver has two stages,
-// and then orders the followers. All of them share these files:
+// and then orders the followers. All three parts share these files:
 //
 //	model.go       the problem in flat arrays, with the placement so far
 //	domains.go     racks and sites, and how many replicas of a partition each can hold
@@ -31,17 +31,19 @@
 //     chooses among 2, 3 and 4, for an even number of leaders. level.go breaks ties by traffic.
 //  6. promotion.go gives leaders back to a broker that is no longer demoted.
 //
-// lower_bound.go computes a lower bound for the copies, independently of these steps.
+// lower_bound.go computes a lower bound for the copies, independently of these steps. repairs.go chooses
+// which lost replicas are rebuilt if the disks cannot hold all of them. spread_greedy.go and spread_queue.go
+// are parts of step 3.
 //
 // # Second stage: balance
 //
 // The second stage runs only if the problem has a [Balance]. It brings the load of each broker
 // close to its share, and copies few bytes for that. A flow needs units of equal size, but
-// partitions differ in size and traffic. So this stage is a local search with growing penalties,
-// and its result is not proven to be optimal.
+// partitions differ in size and traffic. So this stage is a local search, which improves the
+// placement one step at a time. Its result is not proven to be optimal.
 //
 //	balance.go                repeats the search until nothing changes
-//	relief.go                 before the search: small copies off disks that cannot wait
+//	relief.go                 before the search: small copies off disks that are about to fill
 //	balance_run.go            one run: whether to search, and which result to keep
 //	balance_loads.go          the load and the share of each broker
 //	balance_water_filling.go  the most even load that the rules allow
@@ -49,6 +51,7 @@
 //	balance_search.go         the rounds of the search, and their penalties
 //	balance_steps.go          the best allowed step for one partition
 //	balance_swaps.go          the best exchange between two brokers
+//	balance_hot.go            partitions that exceed a broker's share of traffic by themselves
 //	balance_report.go         what remains uneven, and why
 //
 // # Last: the order of followers

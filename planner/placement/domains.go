@@ -12,7 +12,7 @@ import (
 //   - each rack, under its own index,
 //   - the brokers without a rack, which count as one more rack,
 //   - each site,
-//   - the racks in no site, which count as one more site. Without sites, these are all racks.
+//   - the racks in no site, which count as one more site. If there are no sites, it has every rack.
 type Domains struct {
 	// siteOf has the domain of each rack's site.
 	siteOf []int16
@@ -48,6 +48,9 @@ func (d *Domains) Len() int { return len(d.siteOf) + len(d.sites) }
 
 // NoRack returns the domain of the brokers without a rack. Lower domains are racks, and higher ones are sites.
 func (d *Domains) NoRack() int16 { return int16(len(d.siteOf) - 1) }
+
+// isSite reports whether a domain is a site, and not a rack.
+func (d *Domains) isSite(domain int16) bool { return domain > d.NoRack() }
 
 // SiteOf returns the domain of a rack's site.
 func (d *Domains) SiteOf(rack int16) int16 { return d.siteOf[rack] }
@@ -86,8 +89,10 @@ func (d *Domains) Unbounded(rf int16) []Bound { return slices.Repeat([]Bound{{Ma
 
 // EvenBounds returns the bounds that spread rf replicas evenly over the sites, and evenly over the
 // racks within each site. brokersIn has the number of usable brokers in each domain. The replicas
-// are divided only among the racks and sites that have usable brokers. A rack without any gets the
-// same bound as the other racks of its site.
+// are divided only among the racks and sites that have usable brokers.
+//
+// A rack without usable brokers still gets the same bound as the other racks of its site. It may be
+// unable to meet that minimum, so the caller must adjust the bound.
 func (d *Domains) EvenBounds(rf int16, brokersIn []int16) []Bound {
 	// A rack is in use if it has usable brokers. The brokers without a rack take no part in the spread.
 	racksInUse := func(s site) (n int) {

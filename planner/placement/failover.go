@@ -8,7 +8,7 @@ import (
 // If a leader fails, Kafka elects its successor: the first replica in the list that is alive and in
 // sync. So the order of followers decides which brokers carry the load after a failure. This file
 // chooses which lists get a new order. failover_search.go finds the order, and failover_loads.go
-// computes the loads.
+// computes the loads. During balancing, redirectForFailures also sends copies to brokers that are better successors.
 
 // orderFollowers returns the final replica lists of all partitions, one after another in one array.
 // partition.slotsIn finds a partition's list in that array.
@@ -35,7 +35,8 @@ func (m *model) orderChangedLists() []int16 {
 	var changed, busy []*partition
 	for i := range m.partitions {
 		p := &m.partitions[i]
-		list := p.appendOrdered(p.slotsIn(lists)[:0]) // This fills the partition's part of lists.
+		slots := p.slotsIn(lists)
+		list := p.appendOrdered(slots[:0]) // Appending to slots[:0] writes the list into lists.
 		if p.pinned || p.keepsBrokersAndLeader() || p.leader == none {
 			continue
 		}
@@ -100,7 +101,7 @@ func (p *partition) forFailover(measure Measure, lists []int16) failoverPartitio
 	if measure == NetworkOut {
 		out.read, out.write = float64(p.ReadRate), float64(p.WriteRate)
 	} else {
-		out.read = 1 // Each leader then has a load of 1.
+		out.read = 1 // Only the leader serves reads, so a broker's load is then its number of leaders.
 	}
 	return out
 }
@@ -162,9 +163,9 @@ func (m *model) sortBySuccessorRank(p *partition, list []int16) {
 	})
 }
 
-// fixedReorderCost is the cost of reordering a list, which keeps the search from changing many
-// lists for tiny gains. It is a multiple of the load of an average partition (failoverLoads.meanPartition).
-// It roughly equals the gain from moving such a partition between brokers that differ by 2 % of their share.
+// fixedReorderCost keeps the search from changing many lists for tiny improvements. With this value, an average
+// partition gets a new successor only if that broker has about 2 % less load than the old successor.
+// failoverLoads.search defines the unit.
 const fixedReorderCost = 2.5
 
 // reorder changes the order of followers even in lists that could stay as they are, if that lowers
@@ -174,7 +175,7 @@ func (m *model) reorder(measure Measure, lists []int16) {
 	var movable []*partition
 	for i := range m.partitions {
 		p := &m.partitions[i]
-		canReorder := p.Movable && p.canBalance() && !p.reorderingElects()
+		canReorder := p.Movable && p.canBalance() && !p.reorderingAddsElection()
 		if canReorder && m.hasFailoverChoice(p) && p.loadWith(len(p.brokers))[measure] > 0 {
 			movable = append(movable, p)
 		}
@@ -193,16 +194,19 @@ func (m *model) reorder(measure Measure, lists []int16) {
 	}
 }
 
-// Reordering must lower the peak load by these fractions of the tolerance: by 4 % and 1 % if the tolerance is 10 %.
-// gainToStart applies if the plan would otherwise do little. gainToContinue applies once it changes lists anyway.
-const gainToStart, gainToContinue = 0.4, 0.1
+// Reordering must lower the peak load by one of these fractions of the tolerance. For example, with gainToStart and
+// a tolerance of 10 %, the peak must fall by 0.4 * 10 % = 4 %.
+const (
+	gainToStart    = 0.4 // This applies if the plan would otherwise do little.
+	gainToContinue = 0.1 // This applies once the plan changes lists anyway.
+)
 
 // gainToReorder returns the fraction by which a peak load must fall to justify reordering. A plan
 // that does nothing else needs a larger gain, so that noise in the measured traffic does not cause
 // a plan by itself.
 func (m *model) gainToReorder() float64 {
-	// An earlier plan may have ordered the followers by traffic. Judged by the number of leaders, that order can be
-	// up to 12 % worse than the best one. A plan that does not know the traffic must not undo it, so it needs more gain.
+	// An earlier plan may have ordered the followers by traffic. A plan that does not know the traffic counts leaders
+	// instead, and can find that order up to 12 % worse than the best one. Requiring a gain of 15 % keeps the order.
 	const toOverruleTraffic = 0.15
 	tolerance := m.Balance.Tolerance
 	switch {
@@ -222,13 +226,15 @@ func (m *model) copiesAnything() bool {
 	return slices.ContainsFunc(m.partitions, func(p partition) bool { return p.copies() > 0 })
 }
 
-// reorderingElects reports whether a new order of followers would cause an election that the plan
-// does not otherwise have. Apply elects the preferred leader of every changed list, which matters
-// if another broker leads now. A topic with rules for its leaders gets that election anyway.
-func (p *partition) reorderingElects() bool {
+// reorderingAddsElection reports whether a new order of followers would cause an election that the plan
+// does not otherwise have. Apply elects the preferred leader of every changed list.
+func (p *partition) reorderingAddsElection() bool {
 	hasLeaderRules := !p.topic.Passive && (p.topic.EvenLeaders || p.topic.ranks != nil)
-	preferredLeadsNow := p.leader == p.Leader
-	return p.keepsBrokersAndLeader() && !preferredLeadsNow && !hasLeaderRules
+	if hasLeaderRules {
+		return false // The rules elect the preferred leader anyway.
+	}
+	anotherBrokerLeadsNow := p.leader != p.Leader
+	return p.keepsBrokersAndLeader() && anotherBrokerLeadsNow
 }
 
 // lowersPeak reports whether the peak load after at least one kind of failure has fallen by the

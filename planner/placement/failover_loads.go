@@ -27,8 +27,15 @@ type failoverBroker struct {
 	mayLead bool
 }
 
+// siteIndex returns the index in m.Sites of a broker's site. It returns false if the broker is in no site.
+func (m *model) siteIndex(broker int) (int, bool) {
+	firstSiteDomain := m.rackCount // Domains are numbered with all racks first, and then the sites.
+	index := int(m.siteOf[broker]) - firstSiteDomain
+	return index, index < len(m.Sites)
+}
+
 // loadsAfterFailures returns the loads after each failure. The measure must be NetworkOut or LeaderCount.
-// The second argument has the replica lists of all partitions, indexed by slot.
+// The argument lists has the replica lists of all partitions, indexed by slot.
 func (m *model) loadsAfterFailures(measure Measure, lists []int16) *failoverLoads {
 	f := &failoverLoads{
 		rank:     func(slot int32, b int16) int32 { return m.successorRank(m.partitionAt(slot), b) },
@@ -48,8 +55,7 @@ func (m *model) loadsAfterFailures(measure Measure, lists []int16) *failoverLoad
 		if b.Rack != none {
 			downIn[rackFails] = first[rackFails] + int32(b.Rack)
 		}
-		// The domains of sites follow those of racks. The last one is for racks in no site, and cannot fail.
-		if site := int(m.siteOf[i]) - m.rackCount; site < len(m.Sites) {
+		if site, hasSite := m.siteIndex(i); hasSite {
 			downIn[siteFails] = first[siteFails] + int32(site)
 		}
 		f.brokers = append(f.brokers, failoverBroker{
@@ -67,6 +73,7 @@ func (m *model) loadsAfterFailures(measure Measure, lists []int16) *failoverLoad
 	for i := range f.failures {
 		f.failures[i].even = f.evenLoadAfter(i)
 	}
+	// For example, if 4 brokers share 100 partitions, an average partition is 4/100 of a broker's load.
 	f.meanPartition = float64(len(m.usable)) / float64(max(1, len(m.partitions)))
 	return f
 }
@@ -92,7 +99,7 @@ type failoverLoads struct {
 	brokers []failoverBroker
 	// rank returns the successorRank of a partition's replica. A search never chooses a successor
 	// with a worse rank than the present one.
-	rank func(id int32, broker int16) int32
+	rank func(firstSlot int32, broker int16) int32
 	// baseline has the load of each broker if nothing fails.
 	baseline []float64
 	// failures has the failure of each broker, then of each rack, and then of each site.
@@ -113,11 +120,11 @@ type failure struct {
 }
 
 // evenLoadAfter returns the load per unit of weight, if the brokers that survive a failure shared it evenly.
-func (f *failoverLoads) evenLoadAfter(failure int) float64 {
+func (f *failoverLoads) evenLoadAfter(failureIndex int) float64 {
 	var load, weight float64
 	for b, broker := range f.brokers {
-		load += f.baseline[b] + f.failures[failure].added[b]
-		survives := broker.usable && !slices.Contains(broker.downIn[:], int32(failure))
+		load += f.baseline[b] + f.failures[failureIndex].added[b]
+		survives := broker.usable && !slices.Contains(broker.downIn[:], int32(failureIndex))
 		if survives && broker.mayLead {
 			weight += broker.weight
 		}
@@ -135,8 +142,8 @@ func (f *failoverLoads) failureOf(b int16, kind int) *failure {
 
 // failTogether reports whether one failure of the given kind takes down both brokers.
 func (f *failoverLoads) failTogether(a, b int16, kind int) bool {
-	failure := f.brokers[a].downIn[kind]
-	return failure != none && failure == f.brokers[b].downIn[kind]
+	failureIndex := f.brokers[a].downIn[kind]
+	return failureIndex != none && failureIndex == f.brokers[b].downIn[kind]
 }
 
 // isOnline reports whether a replica works as long as nothing else fails. A replica that lags
@@ -160,13 +167,13 @@ func (f *failoverLoads) add(p *failoverPartition, sign float64) {
 	leader := online[0]
 	load := p.load(len(online))
 	f.baseline[leader] += sign * load
-	successors := f.successorsOf(p, online)
+	next := f.successorsOf(p, online)
 	// If the leader fails, it loses the partition's load, and its successor takes over.
-	for kind, successor := range successors.brokers {
+	for kind, successor := range next.brokers {
 		if failure := f.failureOf(leader, kind); failure != nil {
 			failure.added[leader] -= sign * load
 			if successor != none {
-				failure.added[successor] += sign * successors.loads[kind]
+				failure.added[successor] += sign * next.loads[kind]
 			}
 		}
 	}
@@ -202,8 +209,8 @@ func (f *failoverLoads) successorsOf(p *failoverPartition, list []int16) success
 		if !f.isOnline(p, b) {
 			continue
 		}
-		for kind, failure := range ofLeader {
-			survivesLeader := failure != none && failure != f.brokers[b].downIn[kind]
+		for kind, failureIndex := range ofLeader {
+			survivesLeader := failureIndex != none && failureIndex != f.brokers[b].downIn[kind]
 			if survivesLeader {
 				next.brokers[kind] = b
 				survivors[kind]++
@@ -218,12 +225,13 @@ func (f *failoverLoads) successorsOf(p *failoverPartition, list []int16) success
 
 // replace returns a copy in which one broker takes the place of another, with the same loads.
 func (s successors) replace(from, to int16) successors {
+	replaced := s
 	for kind, b := range s.brokers {
 		if b == from {
-			s.brokers[kind] = to
+			replaced.brokers[kind] = to
 		}
 	}
-	return s
+	return replaced
 }
 
 // relativeLoadAfter returns a broker's load after a failure, as a multiple of its even share. It first adds
@@ -240,11 +248,12 @@ func (f *failoverLoads) penalty(failure *failure, b int16, extraLoad float64) fl
 	return cube * cube * cube * cube * f.brokers[b].weight
 }
 
-// penaltyChange returns how the sum of penalties changes if a partition with the given leader gets other
-// successors. The last two arguments are its present and its new successors.
+// penaltyChange returns how the sum of penalties changes if a partition with the given leader switches from
+// the successors in present to those in next.
 //
-// The order of the followers changes who takes over, but not how many replicas survive. So present.loads
-// also applies to next. And if a failure leaves no successor in present, it leaves no successor in next either.
+// Reordering followers does not change how many replicas survive a failure. So:
+//   - The new successor takes over the same load as the present one.
+//   - If the two successors differ, neither is none.
 func (f *failoverLoads) penaltyChange(leader int16, present, next successors) (sum float64) {
 	for kind, from := range present.brokers {
 		if to := next.brokers[kind]; to != from {

@@ -36,13 +36,12 @@ func (f *failoverLoads) search(partitions []failoverPartition, costInPartitions 
 // partition then often gains only after another has changed. It reports whether any partition
 // gained.
 func (f *failoverLoads) searchTies(partitions []failoverPartition, round int) (gained bool) {
-	// Without a fixed cost, the successors at the start do not matter.
 	const fixedCost = 0
-	var atStart [failureKinds]int16
+	var unusedAtStart [failureKinds]int16 // takeBestOrder needs it only to decide which orders cost fixedCost.
 	for i := range partitions {
 		seed := uint64(round)<<32 + uint64(i) // Each round picks another half.
 		takesTies := hash(seed)%2 == 0
-		if f.takeBestOrder(&partitions[i], atStart, fixedCost, takesTies) {
+		if f.takeBestOrder(&partitions[i], unusedAtStart, fixedCost, takesTies) {
 			gained = true
 		}
 	}
@@ -64,18 +63,17 @@ func (f *failoverLoads) takeBestOrder(
 		}
 		return fixedCost
 	}
-	// lowest is the change of penalty plus cost that an order must beat. An equally good order has a change
-	// of about 0, so it passes only if lowest starts just above 0.
-	lowest := -roundingError
+	// An order's delta is the change of penalty plus cost. A gain is negative, and a tie is within roundingError of 0.
+	deltaToBeat := -roundingError
 	if takesTies {
-		lowest = roundingError
+		deltaToBeat = roundingError
 	}
 	f.best = f.best[:0]
 	for order := range f.otherOrders(list) {
 		tried := f.successorsOf(p, order)
 		delta := f.penaltyChange(list[0], present, tried) + costOf(tried) - costOf(present)
-		if delta < lowest && tried.brokers != present.brokers && f.ranksNoWorse(p, tried, present) {
-			lowest = delta
+		if delta < deltaToBeat && tried.brokers != present.brokers && f.ranksNoWorse(p, tried, present) {
+			deltaToBeat = delta
 			f.best = append(f.best[:0], order...)
 		}
 	}
@@ -84,11 +82,12 @@ func (f *failoverLoads) takeBestOrder(
 	}
 	f.replaceSuccessors(list[0], present, f.successorsOf(p, f.best))
 	copy(list, f.best)
-	return lowest < -roundingError
+	isGain := deltaToBeat < -roundingError // deltaToBeat is now the delta of the best order.
+	return isGain
 }
 
 // otherOrders yields the orders of a list that can result in other successors. It reuses one buffer
-// for all of them. The second replica always matters. The third matters only if the second fails
+// for all of them. It tries each follower as the second replica. It varies the third only if the second fails
 // together with the leader, because it is in the same rack or site.
 //
 // For [1 2 3 4] in four racks and no sites, it yields [1 3 2 4] and [1 4 2 3]. If brokers 1 and 2 share a rack,
@@ -96,12 +95,15 @@ func (f *failoverLoads) takeBestOrder(
 func (f *failoverLoads) otherOrders(list []int16) iter.Seq[[]int16] {
 	return func(yield func([]int16) bool) {
 		const secondIndex, thirdIndex = 1, 2
-		// i picks the second replica. Once that replica has moved, j picks the third from the ones behind it.
+		if len(list) <= thirdIndex {
+			return // Fewer than two followers have only one order.
+		}
+		// list[i] moves to the second place. In the resulting order, the replica at index j moves to the third place.
 		for i := secondIndex; i < len(list); i++ {
 			thirdMatters := f.failTogether(list[0], list[i], rackFails) || f.failTogether(list[0], list[i], siteFails)
 			lastChoice := thirdIndex // The only choice is the replica that is third anyway.
 			if thirdMatters {
-				lastChoice = max(thirdIndex, len(list)-1)
+				lastChoice = len(list) - 1
 			}
 			for j := thirdIndex; j <= lastChoice; j++ {
 				if isPresentOrder := i == secondIndex && j == thirdIndex; isPresentOrder {
@@ -138,8 +140,8 @@ func moveForward(list []int16, from, to int) {
 // redirect replaces the second replica of a partition with the candidate that gains most. The gain must exceed a fixed
 // cost, as in search. It returns the new broker, or the value none if it changes nothing.
 //
-// The candidates must be in the rack of the second replica, and not in the list. isAllowed must
-// also accept the new broker. It can be slow, so it is called last.
+// The caller must pass only candidates that are in the rack of the second replica, and not in the list.
+// redirect skips a candidate that isAllowed rejects. isAllowed can be slow, so it is called last.
 func (f *failoverLoads) redirect(
 	p *failoverPartition, candidates []int16, costInPartitions float64, isAllowed func(to int16) bool,
 ) int16 {
@@ -153,10 +155,10 @@ func (f *failoverLoads) redirect(
 		}
 	}
 	if best != none {
-		const remove, restore = -1, 1
-		f.add(p, remove)
+		const removeLoad, addLoad = -1, 1
+		f.add(p, removeLoad)
 		p.list[1] = best
-		f.add(p, restore)
+		f.add(p, addLoad)
 	}
 	return best
 }

@@ -69,8 +69,8 @@ func (f *filler) complete(p *partition) {
 			continue
 		}
 		worstRank := int16(anyRank)
-		lacksNeededRank := p.bestRank(none) > p.neededRank
-		if lacksNeededRank {
+		bestRankSoFar := p.bestRankOfAll()
+		if bestRankSoFar > p.neededRank {
 			worstRank = p.neededRank
 		}
 		to := f.bestBroker(p, worstRank)
@@ -99,8 +99,9 @@ func (f *filler) bestBroker(p *partition, worstRank int16) int16 {
 			continue
 		}
 		// The start in the list depends on the partition, so that ties do not always go to the same broker.
-		for _, brokers := range rotated(g.brokers, p.firstSlot) {
-			for _, b := range brokers {
+		twoPieces := rotated(g.brokers, p.firstSlot)
+		for _, piece := range twoPieces {
+			for _, b := range piece {
 				score := f.score(p, b)
 				comparison := slices.Compare(score[:], bestScore[:])
 				isWorse := best != none && comparison > 0

@@ -32,8 +32,8 @@ type flow struct {
 	labels []pathLabel
 	// relaxed is true if a label has improved in the current pass of Bellman-Ford.
 	relaxed bool
-	// visited has, for each broker, the stamp of the last walk along the labels that reached it. Each
-	// walk gets a new stamp, so the list never needs to be cleared.
+	// visited marks brokers with the current stamp. Raising stamp starts a new set of marks, so the list never
+	// needs to be cleared. findCycle uses one stamp per walk, and augmentDisjointPaths one for all used paths.
 	visited []int32
 	stamp   int32
 	// path is the result of tracePath.
@@ -83,6 +83,7 @@ func (f *flow) pathCost(b int16) *cost { return &f.labels[b].cost }
 
 // shortensPath reports whether an arc gives its target a cheaper path than the target has so far.
 func (f *flow) shortensPath(from, to int16, arcCost *cost) bool {
+	// pathCost(from) + arcCost < pathCost(to)
 	return f.labels[from].cost.plusLess(arcCost, &f.labels[to].cost)
 }
 
@@ -94,7 +95,7 @@ func (f *flow) relax(from, to int16, unit int32, arcCost *cost) {
 	}
 }
 
-// optimize moves units until the flow is optimal. It reports whether any moved.
+// optimize moves units until the flow is optimal, or until improve gives up. It reports whether any moved.
 func (f *flow) optimize(n flowNetwork) (moved bool) {
 	for f.improve(n) {
 		moved = true
@@ -157,14 +158,16 @@ func (f *flow) findShortestPaths(n flowNetwork) int16 {
 // if there is no cycle.
 func (f *flow) findCycle() int16 {
 	firstStamp := f.stamp + 1 // Lower stamps are left over from earlier calls.
-	for _, b := range f.nodes {
-		f.stamp++
+	for _, start := range f.nodes {
+		f.stamp++ // Each walk has its own stamp.
+		b := start
 		// The walk ends where the path begins, or at a broker that this call has already visited.
 		for f.visited[b] < firstStamp && f.labels[b].hasArc() {
 			f.visited[b] = f.stamp
 			b = f.labels[b].from
 		}
-		if metOwnTrail := f.visited[b] == f.stamp; metOwnTrail {
+		visitedByThisWalk := f.visited[b] == f.stamp
+		if visitedByThisWalk {
 			return b
 		}
 	}

@@ -9,13 +9,12 @@ import (
 // goes through the replicas of each partition, the healthiest first. It keeps a replica if the
 // remaining replicas can still be placed within the bounds.
 //
-// No other order would keep more replicas. (In mathematical terms, the sets of replicas that can stay
-// form a matroid.) So every plan has to copy at least as many replicas as are missing afterwards.
+// No other order would keep more replicas, because the sets of replicas that can stay form a matroid.
+// So no plan can copy fewer replicas than this step leaves missing.
 func (m *model) keepReplicas() {
 	k := keeper{model: m, inRack: make([]int16, m.domains.Len())}
 	for i := range m.partitions {
 		if p := &m.partitions[i]; !p.fixed {
-			k.chosen = k.chosen[:0]
 			kept, neededRank := k.choose(p)
 			p.neededRank = neededRank
 			m.assignAll(p, kept.brokers)
@@ -40,8 +39,8 @@ type selection struct {
 }
 
 // isWorseThan reports whether a selection keeps fewer replicas, or as many with fewer in sync.
-func (s selection) isWorseThan(than selection) bool {
-	return cmp.Or(cmp.Compare(len(s.brokers), len(than.brokers)), cmp.Compare(s.inSync, than.inSync)) < 0
+func (s selection) isWorseThan(other selection) bool {
+	return cmp.Or(cmp.Compare(len(s.brokers), len(other.brokers)), cmp.Compare(s.inSync, other.inSync)) < 0
 }
 
 // choose returns the replicas of a partition that stay. It also returns neededRank: the partition must end up with
@@ -51,10 +50,12 @@ func (s selection) isWorseThan(than selection) bool {
 // have without an extra copy. If the preference is required, it can also drop a replica to make
 // room on a preferred broker.
 func (k *keeper) choose(p *partition) (kept selection, neededRank int16) {
+	k.chosen = k.chosen[:0] // The selections of the previous partition are no longer needed.
 	t := p.topic
 	replicas := k.healthiestFirst(p)
 	unranked := k.selectWithinBounds(p, replicas, none)
-	needsNewReplica := len(unranked.brokers) != len(p.brokers)
+	wantedReplicas := len(p.brokers)
+	needsNewReplica := len(unranked.brokers) != wantedReplicas
 	hasLeaderPreference := t.ranks != nil
 	ranksMatter := hasLeaderPreference && (needsNewReplica || t.LeaderRequired)
 	if !ranksMatter {
@@ -89,7 +90,7 @@ func (t *topic) allowedRanks(replicas []presentReplica) []int16 {
 	for _, r := range replicas {
 		ranks = append(ranks, t.rank(r.broker))
 	}
-	rankOfUnnamed := t.LeaderRanks
+	rankOfUnnamed := t.LeaderRanks // With 2 ranks, the named brokers have rank 0 or 1, and all others have rank 2.
 	ranks = slices.DeleteFunc(ranks, func(rank int16) bool { return t.LeaderRequired && rank >= rankOfUnnamed })
 	slices.Sort(ranks)
 	return slices.Compact(ranks)
@@ -137,7 +138,7 @@ func (p *partition) leaderOnceBack() int16 {
 func (p *partition) isInSyncOnceBack(b int16) bool { return !has(p.OutOfISR, b) || p.awaits(b) }
 
 // healthiestFirst returns the replicas of a partition that can stay, sorted by health and then by
-// leader rank. level.go chooses among those that are equal in both.
+// leader rank. A later step, in level.go, breaks the ties.
 func (k *keeper) healthiestFirst(p *partition) []presentReplica {
 	k.candidates = slices.Grow(k.candidates[:0], len(p.Replicas))
 	out := k.candidates
@@ -159,7 +160,8 @@ func (k *keeper) selectWithinBounds(p *partition, replicas []presentReplica, res
 	if reservedRack != none {
 		k.inRack[reservedRack]++
 	}
-	first := len(k.chosen) // Earlier selections of this partition still use the entries before this index.
+	// To save allocations, all selections of a partition share k.chosen. This selection starts after the earlier ones.
+	first := len(k.chosen)
 	for _, r := range replicas {
 		rack := k.rackOf[r.broker]
 		if has(out.brokers, r.broker) || !k.fitsInRack(p, k.inRack, rack) {
@@ -180,7 +182,7 @@ func (k *keeper) selectWithinBounds(p *partition, replicas []presentReplica, res
 // false if neither is possible.
 func (k *keeper) selectWithRank(p *partition, replicas []presentReplica, rank int16) (best selection, ok bool) {
 	admitsFirstReplica := func(rack int16) bool {
-		clear(k.inRack)
+		clear(k.inRack) // Ask about a partition that has no replicas yet.
 		return k.fitsInRack(p, k.inRack, rack)
 	}
 	consider := func(s selection) {

@@ -74,8 +74,10 @@ const (
 	// cannotLead is the leadCost of a replica that must not become the leader.
 	cannotLead = -1
 	// demotedRank is the rank of a demoted broker: one with NoLeaders. It is worse than every rank in a leader
-	// preference. Only anyRank is worse still, which in this file means that no replica can lead.
+	// preference.
 	demotedRank = anyRank - 1
+	// noCandidate is the bestCandidateRank of a partition in which no replica can lead. It is worse than demotedRank.
+	noCandidate = demotedRank + 1
 )
 
 // leaderRank returns a broker's rank as a leader of the topic. 0 is the best.
@@ -104,9 +106,9 @@ func (p *partition) hasReplicaInSync() bool {
 	return slices.ContainsFunc(p.brokers, func(b int16) bool { return !has(p.OutOfISR, b) })
 }
 
-// bestCandidateRank returns the best rank among the replicas that can become the leader, or anyRank if none can.
+// bestCandidateRank returns the best rank among the replicas that can become the leader, or noCandidate.
 func (l *leaderChooser) bestCandidateRank(p *partition) int16 {
-	best := int16(anyRank)
+	best := int16(noCandidate)
 	for _, b := range p.brokers {
 		if p.canBecomeLeader(b) {
 			best = min(best, l.rankFor(p, b))
@@ -131,12 +133,12 @@ func (l *leaderChooser) initialLeader(p *partition, bestRank int16) (leader int1
 		for _, b := range [2]int16{p.Replicas[0], p.Leader} {
 			if has(p.brokers, b) && l.canKeepLeading(p, b, bestRank) {
 				evensLeaders := p.topic.EvenLeaders && !p.topic.Passive
+				// The flow handles only leaders that it could choose itself. Any other leader stays.
 				return b, evensLeaders && p.canBecomeLeader(b)
 			}
 		}
 	}
-	hasCandidate := bestRank != anyRank
-	return none, hasCandidate
+	return none, bestRank != noCandidate
 }
 
 // rankFor is like leaderRank, but a broker with KeepsLeaders keeps its normal rank for the
@@ -153,15 +155,14 @@ func (l *leaderChooser) rankFor(p *partition, b int16) int16 {
 // leader. bestRank is the partition's bestCandidateRank.
 func (l *leaderChooser) canKeepLeading(p *partition, b, bestRank int16) bool {
 	hasUndemotedCandidate := bestRank < demotedRank
-	// Take [1 2 3], where 1 is down and 2 is demoted. While 1 stays first, Kafka lets 2 lead. So 3 must replace 1.
+	// Example: the replicas are [1 2 3], broker 1 is down and broker 2 is demoted. With this order, Kafka
+	// fails over to broker 2. So broker 3 must become the preferred leader.
 	if l.isDown(b) && hasUndemotedCandidate && l.failsOverToDemoted(p) {
 		return false
 	}
-	// Apply elects the preferred leader after it changes the replicas. If that leader is out of sync,
-	// the election would have to wait for it.
+	// After a move to other brokers, apply elects the preferred leader. A leader that lags would delay that election.
 	lags := l.Brokers[b].Alive && has(p.OutOfISR, b)
-	wouldDelayElection := lags && !p.keepsBrokers()
-	if wouldDelayElection && p.hasReplicaInSync() {
+	if lags && !p.keepsBrokers() && p.hasReplicaInSync() {
 		return false
 	}
 	rank := l.rankFor(p, b)
@@ -178,7 +179,9 @@ func (l *leaderChooser) canKeepLeading(p *partition, b, bestRank int16) bool {
 func (l *leaderChooser) failsOverToDemoted(p *partition) bool {
 	mustNotLead := func(b int16) bool { return b != none && l.Brokers[b].NoLeaders && !l.Brokers[b].KeepsLeaders }
 	staying := slices.DeleteFunc(slices.Clone(p.Replicas), func(b int16) bool { return !has(p.brokers, b) })
-	return mustNotLead(p.Leader) || mustNotLead(l.firstAlive(staying, none))
+	const exceptNoBroker = none
+	successor := l.firstAlive(staying, exceptNoBroker)
+	return mustNotLead(p.Leader) || mustNotLead(successor)
 }
 
 // costToLead returns the cost of making broker b the leader of a partition, or cannotLead. Changing
@@ -268,7 +271,8 @@ func (l *leaderChooser) relaxArcs() {
 			if costs[i] == cannotLead || b == p.leader {
 				continue
 			}
-			arcCost := cost{changeCount: int64(costs[i] - presentLeaderCost)}
+			var arcCost cost
+			arcCost[changeCount] = int64(costs[i] - presentLeaderCost)
 			if len(l.open) > maxExactLeaders {
 				arcCost[changeCount] = 1
 			}

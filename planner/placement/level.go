@@ -28,9 +28,8 @@ func (m *model) levelReplicas() {
 			continue
 		}
 		for j, b := range p.brokers {
-			canStayInstead := func(other int16) bool { return p.isFreeMove(b, other) }
 			isArrival := !p.wasOn(b)
-			if isArrival || slices.ContainsFunc(p.Replicas, canStayInstead) {
+			if isArrival || p.canKeepAnotherInstead(b) {
 				choices = append(choices, openChoice{partition: p, broker: &p.brokers[j]})
 			}
 		}
@@ -60,23 +59,33 @@ func (m *model) levelReplicas() {
 	l.spareFullerDisks(choices)
 }
 
-// isFreeMove reports whether a replica of the placement so far can go to another broker at no cost. A copy can get
-// another target. A dropped replica can stay in place of a kept one. For that, it must matter at least as much to
-// clients, and its leader rank must be at least as good.
+// isFreeMove reports whether the plan can use the broker "to" instead of the broker "from" at no extra cost.
 func (p *partition) isFreeMove(from, to int16) bool {
-	if !p.wasOn(from) {
-		return !p.wasOn(to)
+	if p.wasOn(from) {
+		return p.canKeepInstead(from, to)
 	}
-	isDropped := p.wasOn(to) && p.canAdd(to)
-	if !isDropped {
+	// The replica on "from" must be copied or created anyway. That costs the same on any other new broker.
+	return !p.wasOn(to)
+}
+
+// canKeepAnotherInstead reports whether canKeepInstead is true for any replica that exists before the plan.
+func (p *partition) canKeepAnotherInstead(kept int16) bool {
+	return slices.ContainsFunc(p.Replicas, func(other int16) bool { return p.canKeepInstead(kept, other) })
+}
+
+// canKeepInstead reports whether the plan can drop the replica on the broker "kept", and keep the one on "other"
+// instead. For example, if the plan shrinks [1 2 3] to [1 2], it may be able to keep 3 instead of 2.
+func (p *partition) canKeepInstead(kept, other int16) bool {
+	otherIsDropped := p.wasOn(other) && !has(p.brokers, other)
+	if !otherIsDropped || !p.allows(other) {
 		return false
 	}
-	if !p.allows(from) {
+	if !p.allows(kept) {
 		return false // A replica that is kept on an ineligible broker stays there (see isExempt).
 	}
 	// disruption rates the harm of removing a replica. It is highest for a replica that is in sync and leads.
-	mattersAsMuch := p.disruption(to) >= p.disruption(from)
-	ranksAsWell := p.topic.rank(to) <= p.topic.rank(from)
+	mattersAsMuch := p.disruption(other) >= p.disruption(kept)
+	ranksAsWell := p.topic.rank(other) <= p.topic.rank(kept)
 	return mattersAsMuch && ranksAsWell
 }
 
@@ -98,7 +107,10 @@ func (l *leaderChooser) levelLeaders() {
 	if len(choices) == 0 {
 		return
 	}
-	costOn := func(c openChoice, b int16) int8 { return l.leadCost[int(c.firstSlot)+slices.Index(c.brokers, b)] }
+	costOn := func(c openChoice, b int16) int8 {
+		costByReplica := l.leadCost[c.firstSlot:]
+		return costByReplica[slices.Index(c.brokers, b)]
+	}
 	leaders := newLeveler(l.model, choices, unitKind{
 		measures: []Measure{NetworkOut, LeaderCount},
 		count:    (*topic).countLeaders,
@@ -139,7 +151,7 @@ type unitKind struct {
 type leveler struct {
 	*model
 	unitKind
-	// load has the load of each broker.
+	// load has the load of each broker. ignoreSmallDifferences can adjust the bytes.
 	load []loads
 	// perShare is 1 / share for each broker. So load * perShare is 1 if a broker has exactly its share.
 	perShare []loads
@@ -211,12 +223,13 @@ func newLeveler(m *model, choices []openChoice, kind unitKind) *leveler {
 	return l
 }
 
+// smallDifference is a fraction of a share. It equals the default tolerance of the balance block.
+const smallDifference = 0.1
+
 // ignoreSmallDifferences treats brokers that hold about their share of bytes as if they held exactly their share. Such
 // brokers then receive equal amounts. Otherwise a broker that is slightly emptier would receive most copies, and a
 // drain would take as long as that one broker needs.
 func (l *leveler) ignoreSmallDifferences(choices []openChoice) {
-	// small is a fraction of a share. It equals the default tolerance of the balance block.
-	const small = 0.1
 	// held has each broker's bytes without the replicas that it receives.
 	held := make([]float64, len(l.Brokers))
 	for _, b := range l.usable {
@@ -233,27 +246,33 @@ func (l *leveler) ignoreSmallDifferences(choices []openChoice) {
 		return
 	}
 	fair := l.divideByDiskShare(held)
-	var toBottlenecks float64
-	for i := range choices {
-		c := &choices[i]
-		b := *c.broker
-		isMuchEmptier := held[b] < (1-small)*fair[b]
-		// A restarting broker gets its copies late, and a much emptier one gets more copies than the others.
-		isBottleneck := l.Brokers[b].Restarts || isMuchEmptier
-		if isBottleneck && !c.wasOn(b) {
-			toBottlenecks += float64(c.bytes())
-		}
-	}
-	if toBottlenecks > copied/2 {
-		return // The bottlenecks receive most bytes and set the run's duration, so equal amounts save no time.
+	if l.bytesToBottlenecks(choices, held, fair) > copied/2 {
+		return // The run waits for the bottlenecks anyway. Equal amounts for the other brokers would save no time.
 	}
 	// Move each load toward the fair amount, by at most 10 % of it. With a fair 100 GB, 95 counts as 100, and 80 as 90.
 	for _, b := range l.usable {
 		surplus := held[b] - fair[b]
-		limit := small * fair[b]
+		limit := smallDifference * fair[b]
 		ignored := clamp(surplus, -limit, limit)
 		l.load[b][DiskUse] -= ignored
 	}
+}
+
+// bytesToBottlenecks returns how many bytes the plan copies to bottlenecks. A bottleneck is a broker that finishes
+// late even if small differences are ignored. There are two kinds:
+//   - A restarting broker gets its copies late.
+//   - A broker that holds far less than its fair amount gets more copies than the others.
+func (l *leveler) bytesToBottlenecks(choices []openChoice, held, fair []float64) (sum float64) {
+	for i := range choices {
+		c := &choices[i]
+		b := *c.broker
+		holdsFarLess := held[b] < (1-smallDifference)*fair[b]
+		isBottleneck := l.Brokers[b].Restarts || holdsFarLess
+		if isBottleneck && !c.wasOn(b) {
+			sum += float64(c.bytes())
+		}
+	}
+	return sum
 }
 
 // divideByDiskShare adds up the bytes of the usable brokers, and divides the sum in proportion to their shares.
@@ -324,7 +343,7 @@ func (l *leveler) setShares(m Measure) {
 	total = max(total, smallestShare[m]*brokers)
 	l.measureScale[m] = importance[m] * brokers / total
 	for _, b := range l.usable {
-		l.perShare[b][m] = totalWeight / (weight(b) * total)
+		l.perShare[b][m] = totalWeight / (weight(b) * total) // The share is total * weight(b) / totalWeight.
 	}
 }
 
@@ -351,8 +370,10 @@ func (l *leveler) gain(from, to int16, moved *loads) (sum float64) {
 	// closeEnough is that threshold, as a fraction of a share.
 	const closeEnough = 0.005
 	for _, m := range l.measures {
-		// Compare the brokers as they are halfway through the move. With equal shares and loads of 10 and 4, moving 2
-		// compares 9 with 5. The product 2 * (9 - 5) is half of what the squared loads fall: from 10² + 4² to 8² + 6².
+		// Comparing the loads halfway through the move gives half of the drop in the squared loads.
+		// For example, take equal shares and loads of 10 and 4, and move 2:
+		//   - Halfway, the loads are 9 and 5, and 2 * (9 - 5) is 8.
+		//   - The squared loads drop from 10² + 4² to 8² + 6², which is by 16.
 		source := (l.load[from][m] - moved[m]/2) * l.perShare[from][m]
 		target := (l.load[to][m] + moved[m]/2) * l.perShare[to][m]
 		sum += l.measureScale[m] * (moved[m]*(source-target) - math.Abs(moved[m])*closeEnough)
@@ -369,12 +390,12 @@ func (l *leveler) pairGain(c *openChoice, to int16) float64 {
 		return 0
 	}
 	from := *c.broker
-	// Compare how many other partitions each of the two brokers shares with the replicas that stay.
-	// The present broker also shares this partition with each of them, which must not count.
-	otherReplicas := int32(len(c.brokers) - 1)
-	sharedBefore := l.shared.with(from, c.brokers) - otherReplicas
-	// c.brokers still includes the broker that the replica leaves, so subtract what the target shares with that one.
-	sharedAfter := l.shared.with(to, c.brokers) - l.shared.with(to, []int16{from})
+	// For example, a replica of [1 2 3] moves from 1 to 4. sharedBefore counts the other partitions that 1 shares
+	// with 2 and 3. sharedAfter counts the partitions that 4 shares with 2 and 3.
+	pairsOfThisPartition := int32(len(c.brokers) - 1)
+	sharedBefore := l.shared.with(from, c.brokers) - pairsOfThisPartition
+	sharedWithOldBroker := l.shared.with(to, []int16{from})
+	sharedAfter := l.shared.with(to, c.brokers) - sharedWithOldBroker
 	fewer := sharedBefore - sharedAfter
 	return weight * l.measureScale[ReplicaCount] * l.perShare[to][ReplicaCount] * float64(fewer)
 }
@@ -461,11 +482,12 @@ func (l *leveler) upsetsCounts(from, to int16) bool {
 		return (l.load[b][ReplicaCount]+added)*l.perShare[b][ReplicaCount] - 1
 	}
 	limit := func(b int16) float64 { return max(fraction, fewReplicas*l.perShare[b][ReplicaCount]) }
-	isLessEven := excess(to, 1) > excess(from, 0)
+	targetAfter, sourceBefore := excess(to, 1), excess(from, 0)
+	isLessEven := targetAfter > sourceBefore // The move raises the higher excess of the two brokers.
 	if !isLessEven {
 		return false
 	}
-	getsTooMany := excess(to, 1) > limit(to)
+	getsTooMany := targetAfter > limit(to)
 	keepsTooFew := excess(from, -1) < -limit(from)
 	return getsTooMany || keepsTooFew
 }

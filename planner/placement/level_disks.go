@@ -20,7 +20,8 @@ const maxAboveMean = 0.1
 func (l *leveler) spareFullerDisks(choices []openChoice) {
 	const maxRounds = 8
 	copies := lists.Filter(choices, openChoice.isRedirectable)
-	// Large copies with little traffic go first, because a broker with a larger disk may have no faster network.
+	// Sort by size per traffic, the highest first. Such copies free the most space for the traffic that they add to
+	// the receiver, whose network may be no faster.
 	// Adding negligibleRate avoids a division by 0.
 	sortHeaviestFirst(copies, func(c *openChoice) (float64, int32) {
 		return float64(c.Size) / float64(c.WriteRate+negligibleRate), c.firstSlot
@@ -64,7 +65,7 @@ func (l *leveler) redirectCopies(copies []openChoice) (redirected bool) {
 func (l *leveler) emptierTarget(c *openChoice) int16 {
 	used := l.disks[*c.broker].usedWith(0)
 	canTake := func(b int16) bool { return l.disks[b].hasCapacity() && l.canPut(*c, b) }
-	// This test only saves time: the rules are slow to check, and few brokers are much emptier.
+	// To save time, first look for one much emptier broker. Few brokers are, so the slow canTake rarely runs here.
 	isMuchEmptier := func(b int16) bool { return l.disks[b].isBelow(used-maxAboveMean) && canTake(b) }
 	if !slices.ContainsFunc(c.topic.Eligible, isMuchEmptier) {
 		return none
@@ -119,8 +120,8 @@ func (d *disk) usedWith(added int64) float64 {
 // isBelow reports whether the disk ends less full than the given fraction. It is false if the capacity is unknown.
 func (d *disk) isBelow(fraction float64) bool { return d.hasCapacity() && d.usedWith(0) < fraction }
 
-// growsNoticeably reports whether the disk is known to receive more than a tiny part of its capacity. Without this
-// test, all copies of a small but busy topic would go to the emptiest broker, and save the other disks almost nothing.
+// growsNoticeably reports whether the disk is known to receive more than a tiny part of its capacity. Only such a
+// disk gives copies away. Redirecting tiny copies saves almost no space, and can put a busy topic on one broker.
 func (d *disk) growsNoticeably() bool {
 	return d.hasCapacity() && d.arriving > state.TinyGrowth(d.Capacity)
 }

@@ -4,9 +4,9 @@ package placement
 // evenly as this plan. Plans show the bound next to their number of copies. The bound uses only the present replicas
 // and the final counts, so it does not depend on how the plan was made.
 //
-// It takes the larger of two bounds per topic. First, each partition must copy the replicas that
-// cannot stay. Second, if a broker ends with more replicas of the topic than it has now, the extra
-// replicas must arrive as copies or as part of new partitions.
+// Each partition must copy the replicas that cannot stay. A topic that must be even has a second bound: if a broker
+// ends with more replicas of the topic than it has now, the extra replicas must arrive as copies or as part of new
+// partitions. The larger of the two bounds counts.
 func (m *model) copiesBound() int {
 	before := make([]int32, len(m.Brokers))
 	after := make([]int32, len(m.Brokers))
@@ -39,9 +39,10 @@ func (m *model) copiesBound() int {
 
 // forcedCopies returns how many replicas of an existing partition every valid plan must copy.
 //
-// Take a site that must hold 4 replicas, with 1 or 2 in each of its three racks. If the racks hold 2, 2 and 0,
-// their own bounds let all 4 replicas stay. But the last rack lacks a replica, which needs one of the site's 4
-// places. So only 3 can stay. If the racks hold 1, 1 and 1, no rack lacks a replica, but the site does.
+// Take a site that must hold 4 replicas, with 1 or 2 in each of its three racks:
+//   - If the racks hold 2, 2 and 0, no rack has too many. But the empty rack needs one of the site's 4 places,
+//     so only 3 replicas can stay.
+//   - If the racks hold 1, 1 and 1, no rack lacks a replica, but the site lacks one.
 func (m *model) forcedCopies(p *partition) int {
 	if p.fixed {
 		return p.copies()
@@ -64,7 +65,7 @@ func (m *model) forcedCopies(p *partition) int {
 			racksCanKeep += min(present[rack], p.bounds[rack].Max)
 			racksLack += max(0, p.bounds[rack].Min-present[rack])
 		}
-		siteCanKeep := p.bounds[s.domain].Max - racksLack
+		siteCanKeep := p.bounds[s.domain].Max - racksLack // The replicas that the racks lack take up places in the site.
 		siteLacks := p.bounds[s.domain].Min - racksCanKeep
 		canStay += min(racksCanKeep, siteCanKeep)
 		mustArrive += max(racksLack, siteLacks)
@@ -85,9 +86,9 @@ func (m *model) forcedCopies(p *partition) int {
 // must arrive: the first broker could as well keep its third replica. If they hold 4, 3 and 0 and
 // end with 3, 2 and 2, two replicas must arrive at the last broker.
 func (m *model) forcedArrivals(t *topic, before, after []int32) (n int) {
-	// Only the last replica that a broker gains can be a tie. That arrival is not needed if a broker that loses
-	// replicas could keep one more, at the same skew (unevenness). So both maps count brokers by the skew that
-	// the one replica adds.
+	// A broker's last arrival is avoidable if a broker that loses replicas could keep one more instead, and the
+	// topic would be just as even. Both maps count brokers. Their key is the skew (unevenness) that the broker adds
+	// with its last arrival, or by keeping one more replica.
 	lastArrivals := map[int64]int{}
 	couldKeepOneMore := map[int64]int{}
 	for _, b := range t.Eligible {

@@ -18,10 +18,10 @@ type model struct {
 	domains *Domains
 	// rackCount is Problem.Racks plus one, since the brokers without a rack count as another rack.
 	rackCount int
-	// rackOf and siteOf have the domain of each broker's rack and site.
+	// rackOf and siteOf have each broker's rack and site, as indexes of domains.
 	rackOf []int16
 	siteOf []int16
-	// usable lists the brokers that are alive or restart, and do not drain.
+	// usable lists the brokers that are alive or restarting, and are not draining.
 	usable []int16
 	topics []topic
 	// partitions has the partitions of all topics, topic by topic.
@@ -98,12 +98,13 @@ type partition struct {
 	leader int16
 	// One replica must be on a broker whose leader rank is neededRank or better (lower). anyRank requires nothing.
 	neededRank int16
-	// fixed means that the first stage does not choose the partition's brokers.
+	// fixed means that the first stage does not choose the partition's brokers. The partition is Frozen or pinned,
+	// or its whole topic is Fixed or infeasible.
 	fixed bool
 	// pinned means that the partition gets the list in Pin.
 	pinned bool
 
-	// ruleCopies is the number of copies after the first stage, which only the rules cause.
+	// ruleCopies is the number of copies that the first stage has planned to meet the rules.
 	ruleCopies int16
 	// balanced means that the second stage has changed the partition, mainly to improve the measure
 	// balancedFor.
@@ -181,7 +182,8 @@ func (m *model) allocate() {
 		for j := range m.Topics[i].Partitions {
 			p := &m.Topics[i].Partitions[j]
 			partitions++
-			// addPartitions gives a partition its slots by RF, Replicas or Pin, so reserve the most of the three.
+			// addPartitions gives a partition its slots by RF, Replicas or Pin, so reserve the largest of the three.
+			// An RF above the number of brokers is infeasible, so addPartitions never uses such an RF.
 			possibleRF := min(int(p.RF), len(m.Brokers))
 			slots += max(possibleRF, len(p.Replicas), len(p.Pin))
 		}
@@ -194,12 +196,12 @@ func (m *model) allocate() {
 // addPartitions adds the partitions of a topic to the model, each with its slots and bounds.
 func (m *model) addPartitions(t *topic) {
 	first := len(m.partitions)
-	untouched := t.Fixed || t.infeasible != nil
+	keepsWholeTopic := t.Fixed || t.infeasible != nil
 	usualBounds := map[int16][]Bound{} // The bounds that most partitions share, by replication factor.
 	for i := range t.Partitions {
 		p := partition{Partition: &t.Partitions[i], topic: t, id: int32(i), leader: none, neededRank: anyRank}
 		switch {
-		case untouched || p.Frozen:
+		case keepsWholeTopic || p.Frozen:
 			m.addFixedSlots(&p, p.Replicas)
 		case p.Pin != nil:
 			p.pinned = true
@@ -208,7 +210,7 @@ func (m *model) addPartitions(t *topic) {
 			m.addSlots(&p, int(p.RF))
 		}
 		rulesCanMoveIt, balanceCanMoveIt := !p.fixed, p.Movable
-		if !untouched && (rulesCanMoveIt || balanceCanMoveIt) {
+		if !keepsWholeTopic && (rulesCanMoveIt || balanceCanMoveIt) {
 			p.bounds = m.reachableBounds(t, p.Partition, usualBounds)
 		}
 		m.partitions = append(m.partitions, p)

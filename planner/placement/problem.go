@@ -57,9 +57,11 @@ type Disk struct {
 	Capacity int64
 	// Free is the free space once the copies in flight have arrived. It is negative if they do not fit.
 	Free int64
-	// Released is space that becomes free later, when topics are deleted and moves in flight end.
+	// Released is the space that is not part of Free yet. It has two parts:
+	//   - Moves in flight free space when they end. The plan's copies can use that space.
+	//   - Deleted topics free space only after the plan's copies.
 	Released int64
-	// Deleted is the part of Released that comes from deleted topics. It becomes free only after the plan's copies.
+	// Deleted is the part of Released that comes from deleted topics.
 	Deleted int64
 	// LogDirs has the free space of each usable log dir once the moves in flight have ended. It is nil if the
 	// broker has only one log dir.
@@ -77,8 +79,10 @@ type Disk struct {
 // ReplicaDir says in which log dir a broker has a replica.
 type ReplicaDir struct {
 	Broker int16
-	// Dir is an index in Disk.LogDirs, or -1 if the log dir is unknown, takes no new replicas, or cannot be chosen
-	// for a copy. With -1, moving the replica away makes no room for other replicas.
+	// Dir is an index in Disk.LogDirs. It is -1 if moving the replica away makes no room for a copy:
+	//   - The log dir is unknown.
+	//   - The log dir takes no new replicas.
+	//   - The log dir cannot be chosen for a copy.
 	Dir int16
 }
 
@@ -145,7 +149,8 @@ type Partition struct {
 	RF int16
 	// Leader is the broker that leads the partition now, or -1 if it has no leader.
 	Leader int16
-	// Frozen means that the rules of the topic must not change the replica list.
+	// Frozen means that the rules of the topic must not change the replica list. Movable, Reorderable and
+	// HasStandIn each allow one other kind of change.
 	Frozen bool
 	// Movable means that a Balance can change the replica list, even if the partition is Frozen. It
 	// is never set together with Pin.
@@ -156,9 +161,9 @@ type Partition struct {
 	// Reorderable means that a Promoted broker can move forward in the list, even if the partition is Frozen
 	// or its topic is Fixed. It is never set together with Pin.
 	Reorderable bool
-	// HasStandIn means that the preferred leader is dead or demoted, and another replica stands in for it. The
-	// stand-in is Leader, or the first of Replicas. Solve then chooses the leader again, even if the partition is
-	// Frozen or its topic is Fixed. HasStandIn is never set together with Pin.
+	// HasStandIn means that the preferred leader is dead or demoted, and another replica stands in for it. Solve
+	// then chooses the leader again, even if the partition is Frozen or its topic is Fixed. HasStandIn is never set
+	// together with Pin.
 	HasStandIn bool
 	// Replicas is the replica list once all running reassignments have ended. It is nil for a new
 	// partition.
@@ -169,9 +174,9 @@ type Partition struct {
 	// Offline lists the replicas on a failed disk. They can never lead.
 	Offline []int16
 	// Lost lists the brokers whose replica of the partition is lost. They neither keep that replica nor get a new
-	// one. For example, broker 3 of [1 2 3] has a failed disk, so Lost is [3]. There are two cases:
-	//   - The replica needs a replacement. Replicas is still [1 2 3].
-	//   - RF is lowered to 2, so the replica is dropped without a replacement. Replicas is already [1 2].
+	// one. For example, broker 3 of [1 2 3] has a failed disk, so Lost is [3]. Replicas says what happens next:
+	//   - If Replicas is still [1 2 3], the lost replica needs a replacement.
+	//   - If Replicas is already [1 2], RF is lowered to 2, and the lost replica needs no replacement.
 	Lost []int16
 	// Stays lists the replicas that can stay although their broker is not eligible.
 	Stays []int16
@@ -218,7 +223,7 @@ type Measure uint8
 const (
 	// DiskUse is in bytes.
 	DiskUse Measure = iota
-	// NetworkIn is the bytes per second that a broker receives from producers and from other leaders.
+	// NetworkIn is the bytes per second that a broker receives from producers and, as a follower, from leaders.
 	NetworkIn
 	ReplicaCount
 	// NetworkOut is the bytes per second that a broker sends to consumers and to followers.

@@ -28,9 +28,11 @@ func (m *model) promoteLeaders() {
 		return
 	}
 	lists := make([]int16, len(m.brokerOf))
+	var ordered []int16
 	for i := range m.partitions {
 		p := &m.partitions[i]
-		p.appendOrdered(p.slotsIn(lists)[:0]) // This fills the partition's part of lists in place.
+		ordered = p.appendOrdered(ordered[:0])
+		copy(p.slotsIn(lists), ordered)
 	}
 	m.promote(firstPlace, lists)
 }
@@ -156,24 +158,27 @@ func (r *promoter) addShares(p *partition, contenders []int16) {
 
 // gain returns by how much the skew of a partition's group falls if broker b gets the place.
 func (r *promoter) gain(p *partition, b int16) int64 {
-	var totals topicTotals // A group for the second place spans several topics, so no topic's totals apply to it.
 	if r.place == firstPlace {
-		totals = p.topic.leaderTotals
+		return -r.skewChange(p.topic.leaderTotals, r.countsOf(p), r.holder(p), b)
 	}
-	return -r.skewChange(totals, r.countsOf(p), r.holder(p), b)
+	// A group for the second place spans several topics, so it has no topic totals.
+	return -r.skewChange(topicTotals{}, r.countsOf(p), r.holder(p), b)
 }
 
-// leaderRulesFavor reports whether the topic's own leader rules give the place to broker b. This matters for a Passive
-// topic: its rules cause no changes by themselves, so no earlier step has applied them.
+// leaderRulesFavor reports whether the topic's own leader rules give the place to broker b.
+// Earlier steps have already applied these rules to most topics, but not to those with Topic.Passive.
 func (r *promoter) leaderRulesFavor(p *partition, b int16) bool {
 	evensTopic := r.place == firstPlace && p.topic.EvenLeaders && r.gain(p, b) > 0
 	isPreferredToHolder := p.topic.rank(b) < p.topic.rank(r.holder(p))
 	return evensTopic || isPreferredToHolder
 }
 
-// evensShares reports whether broker b should get the place to come closer to its share. The topic's leaders must not
-// become less even. The holder must be above its own share, so that a place does not move back and forth between
-// brokers. Only a very busy partition can also come from another holder (see relievesHolder).
+// evensShares reports whether broker b should get the place to come closer to its share. All of these must hold:
+//
+//   - Broker b is at least one place below its share.
+//   - The topic's leaders do not become less even.
+//   - The holder is above its own share, so that the place does not move back later. A very busy partition is exempt
+//     from this condition (see relievesHolder).
 func (r *promoter) evensShares(p *partition, b int16) bool {
 	if p.topic.BalancesLeaders {
 		return false
@@ -211,8 +216,8 @@ func (r *promoter) evensTraffic(p *partition, b int16) bool {
 	return isBusy && receiverAfter < limit
 }
 
-// handOverBusy makes broker b the leader of wanted partitions as long as that evens out the traffic. It always tries
-// the busiest partition of the busiest broker next. The partitions must be sorted with the quietest first.
+// handOverBusy makes broker b the leader of each partition for which isWanted is true, if that evens out the traffic.
+// It always tries the busiest partition of the busiest broker next. The partitions must be sorted quietest first.
 func (r *promoter) handOverBusy(partitions []*partition, b int16, isWanted func(*partition) bool) {
 	// ledBy has the partitions still to try, by their leader. leaders lists the brokers that have any left.
 	ledBy := make([][]*partition, len(r.Brokers))
@@ -262,7 +267,7 @@ func (r *promoter) handOver(partitions []*partition, b int16, isWanted func(*par
 			highest = max(highest, r.gain(p, b))
 		}
 		// One round takes all gains within an eighth of the highest, so that a large topic needs few rounds.
-		magnitude := max(highest, -highest)
+		magnitude := max(highest, -highest) // Even the highest gain can be negative.
 		least := highest - magnitude/8
 		isInRound := func(p *partition) bool { return r.holder(p) != b && r.gain(p, b) >= least && isWanted(p, b) }
 		if r.place == firstPlace {

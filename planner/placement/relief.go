@@ -11,22 +11,23 @@ import (
 // This file frees space on disks that cannot wait for the usual balancing. Balancing prefers a few large copies,
 // which free nothing for hours. Balancing also pauses while a broker is down.
 
-// relieveDisks moves small replicas off each disk with less free space than Disk.NeededSoon. If the balance is
+// relieveDisks moves small replicas off each disk that is about to fill (see Disk.NeededSoon). If the balance is
 // paused, it also relieves the disks that are nearly full. The copies count against Balance.MaxCopy.
 func (m *model) relieveDisks(isPaused bool) {
 	if !slices.Contains(m.Balance.Measures, DiskUse) {
 		return
 	}
-	// lacking returns how many more bytes a broker must free. It falls with each replica that moves away below.
+	// lacking returns how many more bytes a broker must free, after the moves that are planned so far.
 	lacking := func(broker int16) int64 {
 		d := &m.disks[broker]
 		if d.Disk == nil || m.Brokers[broker].Restarts {
 			return 0
 		}
 		if d.NeededSoon == 0 && !isPaused {
-			return 0
+			return 0 // The usual balancing handles this disk.
 		}
-		needed := max(d.NeededSoon, state.DiskReserve(d.Capacity))
+		nearlyFullBelow := state.DiskReserve(d.Capacity)
+		needed := max(d.NeededSoon, nearlyFullBelow)
 		return needed - d.freeAtEnd
 	}
 	tooFull := lists.Filter(m.usable, func(broker int16) bool { return lacking(broker) > 0 })
@@ -56,7 +57,7 @@ func (m *model) relieveDisks(isPaused bool) {
 // quickestToMove returns the items with data on a broker, the smallest first. Items that would free only a tiny part of
 // the lacking bytes come last, the largest first.
 func (b *balancer) quickestToMove(from int16, lacking int64) []*item {
-	const maxUsefulCopies = 200 // An item is tiny if it frees less than 1/200 of the lacking bytes.
+	tinyBelow := lacking / 200
 	var useful, tiny []*item
 	for i := range b.items {
 		it := &b.items[i]
@@ -64,7 +65,7 @@ func (b *balancer) quickestToMove(from int16, lacking int64) []*item {
 		if !staysOnBroker || it.bytes() == 0 {
 			continue
 		}
-		if it.bytes() < lacking/maxUsefulCopies {
+		if it.bytes() < tinyBelow {
 			tiny = append(tiny, it)
 		} else {
 			useful = append(useful, it)

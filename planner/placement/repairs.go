@@ -27,7 +27,9 @@ func (m *model) repairsWithoutSpace() map[int][]int32 {
 	}
 	var repairs []*partition
 	for i := range trial.partitions {
-		if p := &trial.partitions[i]; p.Repair != nil && has(p.brokers, none) {
+		p := &trial.partitions[i]
+		hasUnplacedReplica := has(p.brokers, none)
+		if p.Repair != nil && hasUnplacedReplica {
 			repairs = append(repairs, p)
 		}
 	}
@@ -41,7 +43,7 @@ func (m *model) repairsWithoutSpace() map[int][]int32 {
 		beforeRepair := slices.Clone(p.brokers)
 		f.complete(p)
 		// A full disk would stop far more partitions than one repair protects. So only a partition that
-		// refuses writes can use up the disk's reserve.
+		// refuses writes is allowed to use up the disk's reserve.
 		mustKeepReserve := !p.Repair.Unwritable
 		if !trial.copiesFit(p, mustKeepReserve) {
 			trial.assignAll(p, beforeRepair)
@@ -71,8 +73,9 @@ func (m *model) copiesFit(p *partition, mustKeepReserve bool) bool {
 		}
 		d := &m.disks[b]
 		freeAfterCopies := d.freeAtEnd - d.Deleted // Deleted topics free their space only after the copies.
-		freeBeforeCopy := freeAfterCopies + p.bytes()
-		if !logdirs.Fits(p.bytes(), freeBeforeCopy, m.Headroom) {
+		// The copy of p is already charged to the disk, so add its bytes back.
+		freeWithoutThisCopy := freeAfterCopies + p.bytes()
+		if !logdirs.Fits(p.bytes(), freeWithoutThisCopy, m.Headroom) {
 			return true
 		}
 		// The log dirs already count this copy, so they need no further bytes.

@@ -9,9 +9,8 @@ import (
 // all. The rules for racks and sites are turned into bounds: the fewest and the most replicas of a
 // partition in each rack and site.
 
-// A broker's leader rank is its place in the topic's leader preference, where 0 is the best. A partition
-// must have a replica on a broker whose rank is its neededRank or better. anyRank is worse than all real
-// ranks, so every broker meets a neededRank of anyRank.
+// anyRank is the neededRank that every broker meets. A broker's leader rank is its place in the topic's leader
+// preference, where 0 is the best. A partition must have a replica on a broker with rank <= neededRank.
 const anyRank = math.MaxInt16
 
 // allows reports whether a broker is eligible for a replica of the partition.
@@ -61,7 +60,7 @@ func (m *model) rulesAllow(p *partition, from, toRack, toRank int16) bool {
 		return false
 	}
 	// Either the new broker has the rank, or one of the replicas that stay has it.
-	return toRank <= p.neededRank || p.bestRank(from) <= p.neededRank
+	return toRank <= p.neededRank || p.bestRankExcept(from) <= p.neededRank
 }
 
 // canMove reports whether the rules let a replica move between two brokers. It does not check the
@@ -70,9 +69,8 @@ func (m *model) canMove(p *partition, from, to int16) bool {
 	return p.canAdd(to) && m.rulesAllow(p, from, m.rackOf[to], p.topic.rank(to))
 }
 
-// bestRank returns the best leader rank among a partition's brokers, apart from the given one. Pass none
-// to include all.
-func (p *partition) bestRank(except int16) int16 {
+// bestRankExcept returns the best leader rank among a partition's brokers, apart from the given one.
+func (p *partition) bestRankExcept(except int16) int16 {
 	best := int16(anyRank)
 	for _, b := range p.brokers {
 		if b != except && b != none {
@@ -119,7 +117,7 @@ func (m *model) hasOwnBounds(p *Partition) bool {
 // Bounds returns how many of a partition's rf replicas each domain can hold under the topic's
 // RackSpread. brokersIn has the number of brokers that the partition can use in each domain.
 func (t *Topic) Bounds(d *Domains, rf int16, brokersIn []int16) []Bound {
-	realRacks := d.NoRack() // The domains below NoRack are the real racks.
+	realRacks := d.NoRack() // The real racks are numbered 0 to NoRack-1, so NoRack is also their count.
 	switch t.RackSpread {
 	case SpreadEven:
 		bounds := d.EvenBounds(rf, brokersIn)
@@ -162,13 +160,14 @@ func (m *model) boundsOf(t *topic, p *Partition) (bounds []Bound, brokersIn []in
 			m.domains.Add(brokersIn, m.rackOf[b], -1)
 		}
 	}
+	// A broker that is not eligible still counts if its present replica can stay.
 	for _, b := range p.Replicas {
 		if !t.isEligibleFor(p, b) && m.isExempt(p, b) {
 			m.domains.Add(brokersIn, m.rackOf[b], 1)
 		}
 	}
-	// A lost replica that is dropped without a replacement must not count for the spread. So its broker is
-	// subtracted before the bounds are computed.
+	// The broker of a lost replica is not usable. If the replica gets no replacement, the bounds are computed
+	// without that broker.
 	for _, b := range p.Lost {
 		if t.isEligibleFor(p, b) && p.IsDropped(b) {
 			m.domains.Add(brokersIn, m.rackOf[b], -1)
@@ -178,7 +177,7 @@ func (m *model) boundsOf(t *topic, p *Partition) (bounds []Bound, brokersIn []in
 	if bounds == nil {
 		bounds = t.Bounds(m.domains, p.RF, brokersIn)
 	}
-	// A lost replica that is rebuilt elsewhere must not change the bounds. So its broker is subtracted afterwards.
+	// If a lost replica gets a replacement, the bounds must stay the same. So its broker is subtracted only now.
 	for _, b := range p.Lost {
 		if t.isEligibleFor(p, b) && !p.IsDropped(b) {
 			m.domains.Add(brokersIn, m.rackOf[b], -1)

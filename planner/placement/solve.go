@@ -10,11 +10,11 @@ func Solve(in *Problem) *Solution {
 	m.followRules()
 	out := &Solution{Topics: make([]TopicSolution, len(in.Topics)), CopiesBound: m.copiesBound()}
 	unrepaired := m.repairsWithoutSpace()
-	var lists []int16 // The final replica lists of all partitions, indexed by slot.
+	var finalBrokers []int16 // The final replica lists of all partitions, one after the other.
 	if in.Balance != nil {
-		out.Balance, lists = m.balance()
+		out.Balance, finalBrokers = m.balance()
 	} else {
-		lists = m.orderFollowers()
+		finalBrokers = m.orderFollowers()
 	}
 	for i := range m.topics {
 		t := &m.topics[i]
@@ -27,7 +27,7 @@ func Solve(in *Problem) *Solution {
 	}
 	for i := range m.partitions {
 		p := &m.partitions[i]
-		list := p.slotsIn(lists)
+		list := p.slotsIn(finalBrokers)
 		out.Topics[p.topic.index].add(p, list)
 		out.count(m, p, list)
 	}
@@ -63,12 +63,19 @@ func (p *partition) appendOrdered(out []int16) []int16 {
 	if p.keepsBrokersAndLeader() {
 		return append(out, p.Replicas...)
 	}
-	leader, oldBrokers, newBrokers := []int16{p.leader}, p.Replicas, p.brokers
-	for _, list := range [][]int16{leader, oldBrokers, newBrokers} {
-		for _, b := range list {
-			if has(newBrokers, b) && !has(out, b) {
-				out = append(out, b)
-			}
+	oldBrokers, newBrokers := p.Replicas, p.brokers
+	if has(newBrokers, p.leader) {
+		out = append(out, p.leader)
+	}
+	for _, b := range oldBrokers {
+		stays := has(newBrokers, b)
+		if stays && !has(out, b) {
+			out = append(out, b)
+		}
+	}
+	for _, b := range newBrokers {
+		if !has(out, b) {
+			out = append(out, b)
 		}
 	}
 	return out
@@ -101,16 +108,15 @@ func (s *TopicSolution) add(p *partition, list []int16) {
 		s.Promoted = append(s.Promoted, p.id)
 		return
 	}
-	// The order of the followers alone can change, for a more even load after a failure.
-	onlyReordered := !p.pinned && p.keepsBrokersAndLeader() && !slices.Equal(list, p.Replicas)
+	// Followers are reordered for a more even load after a failover.
+	onlyReordersFollowers := !p.pinned && p.keepsBrokersAndLeader() && !slices.Equal(list, p.Replicas)
 	changedForBalance := p.balanced && !p.keepsBrokersAndLeader()
-	if !onlyReordered && !changedForBalance {
-		return
+	if onlyReordersFollowers || changedForBalance {
+		if s.Balanced == nil {
+			s.Balanced = map[int32]Balanced{}
+		}
+		s.Balanced[p.id] = Balanced{Serves: p.balancedFor, Copies: p.balanceCopies(), Failover: onlyReordersFollowers}
 	}
-	if s.Balanced == nil {
-		s.Balanced = map[int32]Balanced{}
-	}
-	s.Balanced[p.id] = Balanced{Serves: p.balancedFor, Copies: p.balanceCopies(), Failover: onlyReordered}
 }
 
 // count adds the copies and the leader change that a partition's new list causes to the solution's

@@ -78,12 +78,13 @@ type packing struct {
 	overflows bool
 }
 
-// charge takes the space for broker b's replica of a partition. Negative bytes give the space back.
+// charge takes the space for broker b's replica of a partition. The argument bytes is p.bytes() to take the space,
+// or -p.bytes() to give it back.
 func (k *packing) charge(p *Partition, b int16, bytes int64) {
 	k.isPacked = false
 	i := slices.IndexFunc(p.LogDirs, func(r ReplicaDir) bool { return r.Broker == b })
 	if hasLogDir := i >= 0; hasLogDir {
-		// Dir is none if copies cannot use the space that the replica frees. Its space is then not tracked.
+		// If Dir is none, moving the replica away makes no room for copies, so there is nothing to track.
 		if dir := p.LogDirs[i].Dir; dir != none {
 			k.free[dir] -= bytes
 		}
@@ -91,9 +92,10 @@ func (k *packing) charge(p *Partition, b int16, bytes int64) {
 	}
 	// The replica is a copy, which has no log dir yet. Add its size to the sorted list, or remove it from there.
 	k.copied += bytes
-	at, _ := slices.BinarySearch(k.copies, p.bytes())
+	size := p.bytes()
+	at, _ := slices.BinarySearch(k.copies, size)
 	if bytes > 0 {
-		k.copies = slices.Insert(k.copies, at, bytes)
+		k.copies = slices.Insert(k.copies, at, size)
 	} else if bytes < 0 {
 		k.copies = slices.Delete(k.copies, at, at+1)
 	}
@@ -110,6 +112,7 @@ func (k *packing) fits(size int64, headroom float64) bool {
 		totalFree += bytes
 	}
 	// Try a shortcut before packing. However the copies are packed, some log dir has at least meanLeft free.
+	// If even the largest copy fits into that space, every copy finds a log dir.
 	meanLeft := (totalFree - k.copied) / int64(len(k.free))
 	if logdirs.Fits(largest, meanLeft, headroom) {
 		return true
@@ -141,7 +144,7 @@ func (d *disk) freeAtPeak() int64 {
 	return d.Free - reserve - d.arriving
 }
 
-// capacity returns the size of the disk in bytes, or 0 if it is unknown.
+// capacity returns the size of the disk in bytes, including its cordoned log dirs, or 0 if it is unknown.
 func (d *disk) capacity() float64 {
 	if d.Disk == nil {
 		return 0
@@ -188,6 +191,7 @@ func newDisks(in *Problem) []disk {
 	for i := range in.Topics {
 		for j := range in.Topics[i].Partitions {
 			p := &in.Topics[i].Partitions[j]
+			// Give back the space of each replica: first to its log dir, then to the disk as a whole.
 			for _, r := range p.LogDirs {
 				disks[r.Broker].chargeLogDirs(p, r.Broker, -p.bytes())
 			}
@@ -271,12 +275,12 @@ func (m *model) hasSpace(p *partition, from, to int16, when moment) bool {
 	if p.wasOn(to) {
 		return m.disks[to].pressureAtEnd(p.bytes()) < full
 	}
-	target := m.pressureWith(p, to, when)
-	breaksMinFree := target >= belowMinFree && m.disks[to].minFree > 0 && p.bytes() > 0
+	targetPressure := m.pressureWith(p, to, when)
+	breaksMinFree := targetPressure >= belowMinFree && m.disks[to].minFree > 0 && p.bytes() > 0
 	if breaksMinFree && p.wasOn(from) {
 		return false
 	}
-	return m.disks[from].canGiveTo(target)
+	return m.disks[from].canGiveTo(targetPressure)
 }
 
 // canGiveTo reports whether a replica can go from this disk to one that then has the given pressure. The
@@ -294,7 +298,10 @@ func (m *model) brokersWithoutSpace(t *topic) []int16 {
 	counts := make([]int32, len(m.Brokers))
 	t.countReplicas(counts)
 	// skewOfLast is how much a broker's last replica adds to the topic's unevenness.
-	skewOfLast := func(b int16) int64 { return m.marginalTopicSkew(t.replicaTotals, b, counts[b]-1) }
+	skewOfLast := func(b int16) int64 {
+		countWithoutLast := counts[b] - 1
+		return m.marginalTopicSkew(t.replicaTotals, b, countWithoutLast)
+	}
 	mostLoaded := slices.MaxFunc(t.Eligible, func(a, b int16) int { return cmp.Compare(skewOfLast(a), skewOfLast(b)) })
 	var out []int16
 	for _, to := range t.Eligible {

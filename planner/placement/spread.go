@@ -8,8 +8,11 @@ import (
 // time, and implements flowNetwork (see flow.go) with slots as the units. Unless the topic has
 // EvenReplicas, it moves only replicas that must be copied or created anyway.
 //
-// A slot is one replica of one partition. The nodes of the flow are brokers, and an arc is the move of a slot between
-// two of them. The head of a queue is the cheapest slot that a broker can give to a group of brokers.
+// It uses these terms:
+//   - A slot is one replica of one partition.
+//   - A node of the flow is a broker. An arc is the move of a slot from one broker to another.
+//   - A group has the eligible brokers with the same rack and leader rank (see brokerGroup).
+//   - A queue has the slots that one broker can give to one group. Its head is the cheapest of these slots.
 type spreader struct {
 	*model
 	flow  *flow
@@ -61,18 +64,18 @@ func (s *spreader) spread(t *topic) bool {
 	}
 	s.prepare(t)
 	hasNothingToReturn := len(s.displaced) == 0 // This must be read first, since the greedy moves add to the list.
-	isSimpleCase := hasNothingToReturn && s.hasOneReplicaPerRack(t)
-	byMoves := s.moveGreedily()
+	isSimpleCase := hasNothingToReturn && s.hasOnlyFixedRackRules(t)
+	movedGreedily := s.moveGreedily()
 	if isSimpleCase && !t.lackedSpace {
 		// Any broker of a rack can take any replica in that rack, so the greedy result is already
 		// optimal.
-		return byMoves
+		return movedGreedily
 	}
 	s.returnBudget = 0 // The second phase allows no returns.
-	byPaths := s.flow.optimize(s)
+	movedByPaths := s.flow.optimize(s)
 	s.returnBudget = maxReturnTests
-	byReturns := s.flow.optimize(s)
-	return byMoves || byPaths || byReturns
+	movedByReturns := s.flow.optimize(s)
+	return movedGreedily || movedByPaths || movedByReturns
 }
 
 // useReleasedSpace spreads again those topics that lacked disk space, since moves of later topics
@@ -109,14 +112,14 @@ func (t *topic) hasReplicasToSpread() bool {
 	return false
 }
 
-// hasOneReplicaPerRack reports whether the rules put each replica of a partition in a rack of its
-// own, and have no other requirement. A replica can then move only within its rack.
-func (m *model) hasOneReplicaPerRack(t *topic) bool {
-	isLoose := func(b Bound) bool { return b.Min != b.Max || b.Max > 1 }
+// hasOnlyFixedRackRules reports whether the rules require exactly 0 or exactly 1 replica of a partition in each
+// rack, and nothing else. A replica can then move only within its rack.
+func (m *model) hasOnlyFixedRackRules(t *topic) bool {
+	allowsChoiceOrSeveral := func(b Bound) bool { return b.Min != b.Max || b.Max > 1 }
 	for i := range t.partitions {
 		p := &t.partitions[i]
 		mayExcludeBrokers := len(p.Lost) > 0 || p.Urgent // Such a partition may not be allowed on all eligible brokers.
-		hasLooseBound := p.bounds != nil && slices.ContainsFunc(p.bounds[:m.rackCount], isLoose)
+		hasLooseBound := p.bounds != nil && slices.ContainsFunc(p.bounds[:m.rackCount], allowsChoiceOrSeveral)
 		if mayExcludeBrokers || hasLooseBound {
 			return false
 		}
@@ -154,7 +157,8 @@ func (s *spreader) prepare(t *topic) {
 			s.smallest = p
 		}
 		s.enqueueAll(p)
-		canReturnToOldBroker := t.mustBeEven && slices.ContainsFunc(p.Replicas, p.canAdd)
+		oldBrokers := p.Replicas
+		canReturnToOldBroker := t.mustBeEven && slices.ContainsFunc(oldBrokers, p.canAdd)
 		if canReturnToOldBroker {
 			s.markDisplaced(p)
 		}
@@ -169,12 +173,15 @@ func (p *partition) rankToKeep() int16 {
 	case t.ranks == nil: // The topic has no leader preference.
 		return anyRank
 	case !t.mustBeEven:
-		return p.bestRank(none) // This is the best rank among all of its brokers.
+		return p.bestRankOfAll()
 	case t.LeaderRequired:
 		return t.LeaderRanks - 1 // This is the worst rank that the preference names.
 	}
 	return anyRank
 }
+
+// bestRankOfAll returns the best leader rank among all of a partition's brokers.
+func (p *partition) bestRankOfAll() int16 { return p.bestRankExcept(none) }
 
 func (s *spreader) markDisplaced(p *partition) {
 	if !s.isDisplaced[p.id] {
@@ -206,8 +213,8 @@ func (s *spreader) accepts(p *partition, from, to int16) bool {
 
 // fitsAt returns when a replica of the topic must fit on its disk.
 //
-// With EvenReplicas, that is once the plan is applied, and the moves are ordered so that disks do not fill up in
-// between. Requiring space at the peak would leave some moves for the next plan, which should be empty.
+// With EvenReplicas, it must fit only after all moves. The order of the moves keeps the disks from filling up before
+// then. If it had to fit at the peak, some moves would be left out, and a second plan would still find work to do.
 func (s *spreader) fitsAt() moment {
 	if s.topic.mustBeEven {
 		return atEnd
@@ -251,7 +258,7 @@ func (s *spreader) isLegal(slot int32) bool {
 			return false
 		}
 	}
-	keepsSuitableLeader := p.bestRank(none) <= p.neededRank // A lower rank is better.
+	keepsSuitableLeader := p.bestRankOfAll() <= p.neededRank // A lower rank is better.
 	return keepsSuitableLeader
 }
 
@@ -291,8 +298,9 @@ func (s *spreader) relaxArcs() {
 	}
 }
 
-// findSources returns the brokers that have a replica for group g. It also returns the one through which a path
-// reaches the group at the lowest cost, or none. The list is valid until the next call.
+// findSources returns all brokers that can give a replica to group g, and the cheapest of them. A broker's cost is
+// that of the path to it, plus that of the head of its queue. If there is no such broker, cheapest is none.
+// The list is valid until the next call.
 func (s *spreader) findSources(g int) (all []int16, cheapest int16) {
 	cheapest = none
 	var least cost
@@ -315,10 +323,11 @@ func (s *spreader) findSources(g int) (all []int16, cheapest int16) {
 // relaxArcsTo is the slow path of relaxArcs, for a broker that cannot take its group's cheapest
 // replica. From each of the sources, it offers the cheapest replica that this broker can take.
 func (s *spreader) relaxArcsTo(g int, sources []int16, to int16) {
-	// The smallest partition fills the target's disk least. If a source cannot give that much, it can give nothing.
-	leastPressure := s.pressureWith(s.smallest, to, s.fitsAt())
+	// A copy must fit on the target's disk, and must not leave that disk under more pressure than the source's disk.
+	// If even the smallest partition fails this test, all partitions do, so the source is skipped.
+	leastTargetPressure := s.pressureWith(s.smallest, to, s.fitsAt())
 	for _, from := range sources {
-		if !s.disks[from].canGiveTo(leastPressure) {
+		if !s.disks[from].canGiveTo(leastTargetPressure) {
 			s.topic.lackedSpace = true
 			continue
 		}

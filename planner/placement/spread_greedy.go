@@ -34,7 +34,8 @@ func (s *spreader) moveGreedily() (moved bool) {
 			// A cached move is stale if it depends on the load of one of the two brokers. It is also stale if the rules
 			// now forbid it, which can happen after another replica of its partition has moved.
 			slot := moves[g].slot
-			isForbidden := slot != none && !s.canGive(g, s.brokerOf[slot], slot)
+			group := &s.topic.groups[g]
+			isForbidden := slot != none && !s.rulesAllow(s.partitionAt(slot), s.brokerOf[slot], group.rack, group.rank)
 			if s.affects(from, g) || s.affects(best.to, g) || isForbidden {
 				moves[g].stale = true
 			}
@@ -84,7 +85,7 @@ func (s *spreader) bestMoveTo(g int, sources []int16) groupMove {
 		if c.slot == none {
 			continue
 		}
-		if best == nil || best.gain.less(&c.gain) {
+		if best == nil || best.gain.less(&c.gain) { // c gains more.
 			best = c
 		}
 	}
@@ -102,14 +103,15 @@ func (s *spreader) bestMoveTo(g int, sources []int16) groupMove {
 func (s *spreader) emptiestTarget(g int, c *candidate) int16 {
 	p := s.partitionAt(c.slot)
 	best := int16(none)
-	least := &c.gain // A target must cost less than the source gains.
-	// The start in the list depends on the replica, so that ties do not always go to the same broker.
-	for _, brokers := range rotated(s.topic.groups[g].brokers, c.slot) {
-		for _, b := range brokers {
+	costToBeat := &c.gain // The move helps only if the target costs less than the source gains.
+	// Visit each broker of the group once. The start depends on the replica, so that ties do not always go to the
+	// same broker.
+	for _, piece := range rotated(s.topic.groups[g].brokers, c.slot) {
+		for _, b := range piece {
 			costOnBroker := &s.flow.nextUnit[b]
-			if costOnBroker.less(least) && s.accepts(p, s.brokerOf[c.slot], b) {
+			if costOnBroker.less(costToBeat) && s.accepts(p, s.brokerOf[c.slot], b) {
 				best = b
-				least = costOnBroker
+				costToBeat = costOnBroker
 			}
 		}
 	}

@@ -55,8 +55,9 @@ func (s *spreader) enqueue(p *partition, slot int32) {
 	// or created anyway, so it can go to another broker for free.
 	moveAddsCopy := p.wasOn(b)
 	mustStay := moveAddsCopy && !s.topic.mustBeEven
-	isExempt := !p.allows(b) // The replica stays although b is not eligible, for example while b is down.
-	if mustStay || isExempt {
+	// A replica can still be on a broker that is not eligible, for example while that broker is down. Leave it there.
+	isKeptAsException := !p.allows(b)
+	if mustStay || isKeptAsException {
 		return
 	}
 	e := entry{key: sortKey(p.moveCost(b), slot), slot: slot}
@@ -74,7 +75,7 @@ func (s *spreader) enqueue(p *partition, slot int32) {
 func sortKey(c cost, slot int32) uint64 {
 	sizeClass := uint64(bits.Len64(uint64(c[copiedBytes])))
 	tie := hash(uint64(slot)) >> 32
-	return uint64(c[changeCount])<<63 | // bit 63
+	return uint64(c[changeCount])<<63 | // bit 63: one move counts as 0 or 1 changes
 		sizeClass<<48 | // bits 48 to 62
 		uint64(c[disruption])<<32 | // bits 32 to 47
 		tie // bits 0 to 31
@@ -113,8 +114,8 @@ func (s *spreader) findHead(g int, from int16) {
 	}
 	if q.head.slot != none {
 		q.head.cost = s.partitionAt(q.head.slot).moveCost(from)
-		savedByBroker := &s.flow.lastUnit[from]
-		q.head.gain = savedByBroker.minus(&q.head.cost)
+		savedByOneReplicaLess := &s.flow.lastUnit[from]
+		q.head.gain = savedByOneReplicaLess.minus(&q.head.cost)
 	}
 }
 

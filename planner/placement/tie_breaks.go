@@ -12,9 +12,9 @@ import (
 // hash returns an arbitrary number that depends only on n (SplitMix64).
 func hash(n uint64) uint64 {
 	n += 0x9e3779b97f4a7c15
-	n = (n ^ n>>30) * 0xbf58476d1ce4e5b9
-	n = (n ^ n>>27) * 0x94d049bb133111eb
-	return n ^ n>>31
+	n = (n ^ (n >> 30)) * 0xbf58476d1ce4e5b9
+	n = (n ^ (n >> 27)) * 0x94d049bb133111eb
+	return n ^ (n >> 31)
 }
 
 // rotated returns a list in two pieces, to be read one after the other. The first piece begins at
@@ -25,11 +25,11 @@ func rotated(brokers []int16, seed int32) [2][]int16 {
 	return [2][]int16{brokers[start:], brokers[:start]}
 }
 
-// permutation returns the numbers below n in an order that depends on seed (Fisher-Yates).
+// permutation returns the numbers below n in an order that depends on seed (inside-out Fisher-Yates).
 func permutation(n int, seed int32) []int {
 	order := make([]int, n)
 	for i := range order {
-		j := hash(uint64(seed)<<32+uint64(i)) % uint64(i+1)
+		j := hash((uint64(seed)<<32)+uint64(i)) % uint64(i+1)
 		order[i] = order[j]
 		order[j] = i
 	}

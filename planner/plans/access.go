@@ -85,19 +85,25 @@ type ACLChange struct {
 // right that neither the old nor the new configuration gives it, or lose a right that both give it. A grant never
 // waits for a revocation.
 //
-// The steps of a plan are always in such an order. Call Needs before leaving a change out of a plan.
+// The steps of a plan are always in a safe order. Call Needs before leaving a change out of a plan.
 func (c ACLChange) Needs(first ACLChange) bool {
 	var needs bool
 	switch {
-	case c.Revokes && !first.Revokes:
-		needs = c.ACL.Deny == first.ACL.Deny // An ACL stays until its replacement exists: ALLOW for ALLOW, DENY for DENY.
-	case c.Revokes && first.Revokes:
-		needs = c.ACL.Deny && !first.ACL.Deny // A DENY stays until the ALLOW that it limits is revoked.
-	case !c.Revokes && !first.Revokes:
-		needs = !c.ACL.Deny && first.ACL.Deny // A new ALLOW waits for the DENY that limits it.
+	case c.grantsAllow():
+		needs = first.grantsDeny() // A new ALLOW waits for the DENY that limits it.
+	case c.revokesAllow():
+		needs = first.grantsAllow() // An ALLOW stays until its replacement exists.
+	case c.revokesDeny():
+		// A DENY stays until its replacement exists, and until the ALLOW that it limits is revoked.
+		needs = first.grantsDeny() || first.revokesAllow()
 	}
 	return needs && c.ACL.Overlaps(first.ACL)
 }
+
+func (c ACLChange) grantsAllow() bool  { return !c.Revokes && !c.ACL.Deny }
+func (c ACLChange) grantsDeny() bool   { return !c.Revokes && c.ACL.Deny }
+func (c ACLChange) revokesAllow() bool { return c.Revokes && !c.ACL.Deny }
+func (c ACLChange) revokesDeny() bool  { return c.Revokes && c.ACL.Deny }
 
 // SplitDenials returns the ALLOW rules and the DENY rules of a list.
 func SplitDenials(acls []state.ACL) (allowed, denied []state.ACL) {
@@ -132,9 +138,9 @@ func (o *stepBuilder) addGrants(changes []AccessChange) {
 // if the grants that can replace its ACLs succeeded, so a client does not lose access in between. A
 // DENY rule is deleted only after the ALLOW rules that it can limit.
 //
-// Revocations do not wait for steps that copy data: a leaked password must not stay useful until a
-// drain ends. To keep waits_for short, only the first revocation waits for the steps in
-// quickStepIDs. The other revocations wait for the first.
+// Revocations start once the quick steps have ended. They do not wait for steps that copy data,
+// because a leaked password must not stay useful until a drain ends. To keep waits_for short, only
+// the first revocation lists the quick steps. The other revocations wait for the first.
 func (o *stepBuilder) addRevocations(changes []AccessChange) {
 	stepsBefore := len(o.steps)
 	firstRevocationID := stepsBefore + 1 // IDs count from 1.

@@ -28,8 +28,8 @@ type AccessTransition struct {
 	Before, After *state.Authorizer
 	// Resources are the resources that a changed ACL applies to: the cluster, groups, and existing or new topics.
 	Resources []state.Resource
-	// SeemsOpen is true if clients use a resource that has no ACL. The brokers then have
-	// allow.everyone.if.no.acl.found=true, unless these clients are super users. Brokers show neither setting.
+	// SeemsOpen is true if clients use a resource that has no ACL. Either allow.everyone.if.no.acl.found is true,
+	// or these clients are in super.users. Brokers do not show these two configs.
 	SeemsOpen bool
 
 	plan *Plan
@@ -94,11 +94,15 @@ func resourcesOf(p *Plan, live *state.Snapshot) []state.Resource {
 
 // hasClients reports whether an existing resource is a group, or a topic to which clients have written.
 func hasClients(live *state.Snapshot, r state.Resource) bool {
-	if r.Kind != state.OnTopic {
-		return r.Kind == state.OnGroup
+	switch r.Kind {
+	case state.OnGroup:
+		return true
+	case state.OnTopic:
+		t := live.Topic(r.Name)
+		return t != nil && !t.Internal && t.Size().Bytes > 0
+	default:
+		return false
 	}
-	t := live.Topic(r.Name)
-	return t != nil && !t.Internal && t.Size().Bytes > 0
 }
 
 // Cause returns the first change that affects r, which must be one of the Resources.
@@ -117,8 +121,8 @@ type lostRight struct {
 // lostRights returns the rights that a principal loses on a resource. It tries each operation from each host that an
 // ACL names, both before and after the plan. A lost right appears once for each changed ACL that causes the loss.
 //
-// isOpen means that a resource without ACLs is open to everyone. Adding the first ACL can then remove rights.
-// But isOpen may be wrong, so after the plan a right counts as kept only if an ACL allows it.
+// isOpen means that a resource without ACLs seems open to everyone. Adding the first ACL can then remove rights.
+// Revoking the last ALLOW counts as a loss even with isOpen, because the resource may not really be open.
 func (t *AccessTransition) lostRights(
 	principal string, r state.Resource, isOpen bool, operations ...state.Operation,
 ) (lost []lostRight) {
@@ -160,17 +164,19 @@ func certainFor(host string, acls state.ResourceACLs) state.ResourceACLs {
 	})
 }
 
+// isSideEffectOfFirstACL reports whether the right is lost to an ACL that does not match the attempt. Only the first
+// ACL of a resource has that effect. For example, the first ALLOW for User:app on a topic shuts out everybody else.
+func (l lostRight) isSideEffectOfFirstACL() bool { return !l.cause.Matches(l.Attempt) }
+
 // sentence describes the loss for somebody, such as "ballast". It has no final full stop.
 func (l lostRight) sentence(who string) string {
 	right := state.ACL{Resource: l.resource, Operation: l.Operation, Host: l.Host}
-	// An ACL that does not match the attempt can remove the right only by being the first ACL of the resource.
-	endsOpenAccess := !l.cause.Matches(l.Attempt)
 	switch {
-	case endsOpenAccess:
+	case l.isSideEffectOfFirstACL():
 		return fmt.Sprintf("Once %s has its first ACL, %s loses %s", l.resource.Words(), who, right)
 	case l.cause.Deny:
 		return fmt.Sprintf("With %s for %q, %s loses %s", l.cause, l.cause.Principal, who, right)
-	case l.cause.String() == right.String():
+	case l.cause.String() == right.String(): // String leaves out the principal.
 		return fmt.Sprintf("This plan revokes %s from %s", right, who)
 	}
 	return fmt.Sprintf("Without %s for %q, %s loses %s", l.cause, l.cause.Principal, who, right)

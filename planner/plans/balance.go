@@ -13,7 +13,7 @@ type Balance struct {
 	// Copies counts the replicas that are copied only for balance, and not because a placement rule
 	// requires it.
 	Copies int `json:"copies"`
-	// Bytes is the size of those copies, without partitions of unknown size.
+	// Bytes is the size of those copies, not counting partitions of unknown size.
 	Bytes int64 `json:"bytes"`
 	// Measures has each kind of load that the block asks to balance, if the cluster reports that load. It is
 	// empty while balancing is paused.

@@ -110,7 +110,8 @@ const (
 	// broker fails.
 	ReasonFailover Reason = "failover"
 	ReasonPin      Reason = "pin"
-	// ReasonPromotion means that a broker with leaders = true becomes first or second in the list.
+	// ReasonPromotion means that a broker with leaders = true moves forward in the replica list. It is set only
+	// if nothing else causes the new list.
 	ReasonPromotion Reason = "promotion"
 	// ReasonInFlight means that a running reassignment of the partition must end first.
 	ReasonInFlight Reason = "in_flight"
@@ -142,21 +143,23 @@ type Assignment struct {
 	LeaderBefore state.BrokerID `json:"leader_before"`
 	// LeaderAfter is the first broker in After that is alive.
 	LeaderAfter state.BrokerID `json:"leader_after"`
-	// Bytes is the total size of the partition's copies, or nil if it is unknown.
+	// Bytes is how much data is copied to all new replicas together, or nil if it is unknown.
 	Bytes *int64 `json:"bytes,omitempty"`
 	// LogDirs has the log dir that is chosen for each new replica. Apply chooses another log dir if
 	// that one no longer has enough space.
 	LogDirs state.ReplicaDirs `json:"log_dirs,omitempty"`
 	Reasons []Reason          `json:"reasons"`
-	// Causes has one address for each copy that a broker block or the balance block asks for. Copies that the topic's
-	// own block asks for are not listed. For example, [1 2] -> [2 3 4] has only "broker.1" if broker 1 drains and the
-	// topic asks for a third replica. If nothing is copied, Causes has at most one address.
+	// Causes names the broker blocks and the balance block that cause this assignment. It has at most one entry per
+	// new replica, or at most one entry if no replica is new. The topic's own block is left out: ChargedTo adds it.
+	//
+	// For example, [1 2] -> [2 3 4] has two new replicas. One replaces the draining broker 1, and the other raises
+	// the topic's replication factor. Causes is ["broker.1"].
 	Causes []Address `json:"causes,omitempty"`
 	// Interim is Before in another order, with an in-sync replica first. It is set if the leader must change at once,
 	// without waiting for a copy. For [1 2 3] -> [2 3 4], a demote step can submit [2 3 1] and elect broker 2.
 	Interim []state.BrokerID `json:"interim,omitempty"`
-	// Handover means that Interim is set only to speed up the run. The old leader has too much to send, so the
-	// leader in Interim sends the copy instead.
+	// Handover means that Interim is set only to speed up the run. New replicas fetch from the leader, and the old
+	// leader's broker is a bottleneck. So the first broker in Interim leads during the copy.
 	Handover bool `json:"handover,omitempty"`
 	// FirstStage is a list between Before and After, to which apply moves the partition first. It is set if the
 	// partition refuses writes, and only some of the copies are needed to restore them. For [1 2 3] -> [1 4 5], it
@@ -196,7 +199,7 @@ func (c *Change) Assignment(partition int32) *Assignment {
 	return &c.Assignments[at]
 }
 
-// Copies returns how many replicas are copied. A new partition copies none.
+// Copies returns how many brokers are in After but not in Before. It returns 0 for a new partition.
 func (a *Assignment) Copies() int {
 	if len(a.Before) == 0 {
 		return 0

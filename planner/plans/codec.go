@@ -32,7 +32,7 @@ func Encode(w io.Writer, p *Plan) error {
 	if err != nil {
 		return fmt.Errorf("the plan cannot be written: %w", err)
 	}
-	_, err = fmt.Fprintf(w, "%q}\n", checksum)
+	_, err = fmt.Fprintf(w, "%q}\n", checksum) // The brace closes the document.
 	return err
 }
 
@@ -87,9 +87,8 @@ func decode(r io.Reader) (*Plan, error) {
 	return p, checkNotEdited(p)
 }
 
-// checkNotEdited returns an error if the document was edited. The checksum alone cannot show that, since
-// anybody can compute a new one. So the changes must also be consistent, and the steps and the digest must
-// follow from them.
+// checkNotEdited returns an error if the document shows signs of an edit. Anybody can compute a new checksum, so
+// it also checks that the changes are consistent, and that the steps and the digest follow from them.
 func checkNotEdited(p *Plan) error {
 	if err := cmp.Or(checkAccess(p.Access), checkValues(p.Values)); err != nil {
 		return err
@@ -124,7 +123,7 @@ func writeUpToChecksum(w io.Writer, p *Plan) (checksum string, err error) {
 		pipe.CloseWithError(cmp.Or(err, out.Flush()))
 	})
 	defer encoding.Wait()
-	defer r.Close()
+	defer r.Close() // This runs before Wait. It unblocks the goroutine if the copy fails.
 	hash := sha256.New()
 	if err := copyAllBut(io.MultiWriter(w, hash), r, len(emptyEnd)); err != nil {
 		return "", err

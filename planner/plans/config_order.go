@@ -11,7 +11,7 @@ import (
 // splitConfigs divides a topic's config changes into those that apply makes before the topic's
 // partitions move, and those that it makes afterwards. These changes come afterwards:
 //
-//   - A higher min.insync.replicas, since it needs the new replicas.
+//   - A min.insync.replicas that rises or keeps its value. A higher value needs the new replicas.
 //   - A change of retention that deletes records, unless reclaimFirst asks to free space first.
 //     All retention keys then change in the same request: with a mix of old and new values,
 //     Kafka can refuse the request or delete records that neither set would delete.
@@ -30,9 +30,8 @@ func splitConfigs(changes []ConfigChange, reclaimFirst bool) (early, late []Step
 		case state.IsRetentionKey(c.Name):
 			afterMoves = retentionDeletes && !reclaimFirst
 		case c.Name == state.UncleanElection:
-			// Turning this key on loses data only if partitions are offline, so LosesData shows whether any are. They
-			// cannot move until they have a leader, so the change must then come first.
-			hasOfflinePartitions := c.LosesData()
+			// Offline partitions cannot move until they have a leader, so they need the unclean election first.
+			hasOfflinePartitions := c.LosesData() // Only offline partitions lose data when this key is turned on.
 			afterMoves = strings.EqualFold(after, "true") && !hasOfflinePartitions
 		}
 		if afterMoves {

@@ -13,7 +13,7 @@ import (
 )
 
 // ConfigWords returns a config's value as a person would say it: "7 days" for a
-// retention.ms of 604800000. Other values are returned unchanged.
+// retention.ms of 604800000. A value that is no size or duration is returned unchanged.
 func ConfigWords(key, value string) string {
 	n, err := strconv.ParseInt(value, 10, 64)
 	switch {

@@ -56,8 +56,8 @@ func (c *Change) RetentionLeftDifferent(want *config.Topic, live *state.Topic) s
 		if declared == Absent && topicconfig.IsForeignKey(name, want.IgnoreConfig) {
 			continue // ballast does not manage this config.
 		}
-		isAsDeclared := ConfigKey(c.Topic, name).Same(Override(live, name), declared)
-		if !isAsDeclared {
+		liveOverride := Override(live, name)
+		if !ConfigKey(c.Topic, name).Same(liveOverride, declared) {
 			return name
 		}
 	}
@@ -109,7 +109,10 @@ func UnconsentedLosses(c *Change, live *state.Snapshot) []string {
 
 // isAppliedTo reports whether a topic is known to have the override that the change leads to.
 func (c *ConfigChange) isAppliedTo(topic *state.Topic) bool {
-	_, after := c.Step().Own()
-	areConfigsKnown := topic.Config != nil
-	return areConfigsKnown && ConfigKey(topic.Name, c.Name).Same(Override(topic, c.Name), after)
+	if topic.Config == nil { // The topic's configs are unknown.
+		return false
+	}
+	liveOverride := Override(topic, c.Name)
+	plannedOverride := SetOrAbsent(c.Step().After)
+	return ConfigKey(topic.Name, c.Name).Same(liveOverride, plannedOverride)
 }

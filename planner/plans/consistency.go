@@ -50,6 +50,7 @@ func (c *Change) checkAssignments() error {
 	count := cmp.Or(c.Partitions, &BeforeAfter{})
 	if c.Hosted {
 		failsToGrow := c.Action != Delete && c.Partitions != nil && count.After <= count.Before
+		// A hosted cluster places the replicas itself. So a plan can raise the number of partitions, but assign none.
 		if len(c.Assignments) > 0 || failsToGrow {
 			return errors.New("it does more than add partitions, but the cluster places its replicas")
 		}
@@ -60,6 +61,8 @@ func (c *Change) checkAssignments() error {
 	for _, a := range c.Assignments {
 		isNew := len(a.Before) == 0
 		demotesLeaderFirst, cancelsRunningMove := a.Interim != nil, a.Origin != nil
+		isUnexpectedNew := isNew && int(a.Partition) != nextNewPartition
+		isUnexpectedExisting := !isNew && c.Action != Update // Only an update can assign a partition that exists.
 		switch {
 		case a.Partition <= previous:
 			return fmt.Errorf("partition %d is out of order", a.Partition)
@@ -71,8 +74,7 @@ func (c *Change) checkAssignments() error {
 			return fmt.Errorf("the first stage of partition %d is not a part of its move", a.Partition)
 		case cancelsRunningMove && (isNew || state.SameSet(a.Before, a.After)):
 			return fmt.Errorf("partition %d cancels a move without replacing it", a.Partition)
-		case isNew && int(a.Partition) != nextNewPartition,
-			!isNew && c.Action != Update: // Only an update can assign a partition that already exists.
+		case isUnexpectedNew, isUnexpectedExisting:
 			return fmt.Errorf("partition %d does not match its number of partitions", a.Partition)
 		}
 		if isNew {
@@ -104,7 +106,7 @@ func (a *Assignment) isPartWay(list []state.BrokerID) bool {
 }
 
 // checkLosses checks that a config change has a description of lost records if and only if it loses
-// records. People read the description in DataLoss, but consent and the digest use the field Loss.
+// records. People read the description in DataLoss, but LosesData, consent and the digest use Loss.
 func (c *Change) checkLosses() error {
 	for i := range c.Config {
 		if k := &c.Config[i]; k.LosesData() != (k.DataLoss != "") {

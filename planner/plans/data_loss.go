@@ -30,8 +30,8 @@ func NewConfigTransition(topic *state.Topic, changes []ConfigChange, cluster *st
 		if i < 0 {
 			return before(key)
 		}
-		if override := changes[i].Step().After; override != nil {
-			return *override, true
+		if newOverride := changes[i].Step().After; newOverride != nil {
+			return *newOverride, true
 		}
 		inherited, known := cluster.Inherited(key)
 		return inherited.Value, known
@@ -53,21 +53,22 @@ func (t ConfigTransition) Loss(key string) RecordLoss {
 	case state.CleanupPolicy:
 		return t.lostToNewPolicy()
 	case state.RemoteStorage:
-		// The method Is returns false for an unknown value. So !Is(key, false) means on or unknown.
-		mayTurnOff := !t.Before.Is(key, false) && !t.After.Is(key, true)
-		if mayTurnOff {
+		if mayBe(t.Before, key, true) && mayBe(t.After, key, false) {
 			return RecordLoss{{Rule: LossOfTieredStorage}}
 		}
 	case state.UncleanElection:
-		mayTurnOn := !t.Before.Is(key, true) && !t.After.Is(key, false)
-		if mayTurnOn {
+		if mayBe(t.Before, key, false) && mayBe(t.After, key, true) {
 			return t.lostToUncleanElection()
 		}
 	}
 	return nil
 }
 
-// CanDeleteRecords reports whether any change of a key can delete records.
+// mayBe reports whether a boolean config can have the given value. An unknown config can have either value.
+func mayBe(lookup state.ConfigLookup, key string, value bool) bool { return !lookup.Is(key, !value) }
+
+// CanDeleteRecords reports whether any change of a key can delete records. It asks Loss about the worst case: all
+// values are unknown, and a partition has no leader.
 func CanDeleteRecords(key string) bool {
 	unknown := func(string) (string, bool) { return "", false }
 	offline := &state.Topic{Partitions: []state.Partition{{Leader: state.NoLeader}}}
@@ -83,13 +84,12 @@ func (t ConfigTransition) lostToLowerLimit(key, policy string) RecordLoss {
 	if !mayKeepPolicy {
 		return nil
 	}
-	// An unknown value is "", which ParseLimit takes as no limit.
-	before, _ := t.Before(key)
-	after, known := t.After(key)
-	if known && ParseLimit(after) >= ParseLimit(before) {
+	oldValue, _ := t.Before(key)
+	oldLimit := ParseLimit(oldValue) // An unknown old value is "", and so counts as no limit.
+	if newValue, known := t.After(key); known && ParseLimit(newValue) >= oldLimit {
 		return nil
 	}
-	return t.beyondLimit(key, ParseLimit(before))
+	return t.beyondLimit(key, oldLimit)
 }
 
 // limitRules maps each config that is a limit to the way in which it deletes records.

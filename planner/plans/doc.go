@@ -3,13 +3,14 @@
 //
 // Read plan.go first, then change.go and step.go for the main parts of a plan. edit.go lists all
 // changes of a plan in one form, for code that counts or filters them. order.go derives the steps
-// from the changes, and codec.go reads and writes the document. own_value.go reads a setting from a
-// cluster, compares it and words it. left_out.go says whether a plan with errors can run.
+// from the changes, and codec.go reads and writes the document. own_value.go reads, compares and
+// formats the values of settings. left_out.go says whether a plan with errors can run.
 //
-// Four checks protect a cluster from a plan. consistency.go refuses a document that contradicts itself. staleness.go
-// finds out whether the cluster has changed since the plan was made. consent.go checks that the configuration allows
-// each loss of records that data_loss.go finds. lockout.go finds changes of ACLs that would take rights from the
-// brokers or from ballast itself.
+// Four checks protect a cluster from a plan:
+//   - consistency.go refuses a document that contradicts itself.
+//   - staleness.go finds out whether the cluster has changed since the plan was made.
+//   - data_loss.go finds the changes that delete records, and consent.go checks that the configuration allows them.
+//   - lockout.go finds changes of ACLs that would take rights from the brokers or from ballast itself.
 //
 // A replica list, such as [1 2 3], begins with the preferred leader. A move gives a partition another list, and each
 // replica that it adds is a copy. A demotion reorders a list, so that another replica leads at once. An override is a

@@ -29,12 +29,11 @@ var (
 	ThrottleKey = Key{Address: "apply", Field: FieldThrottle}
 )
 
-// An Edit has these values in place of a number, a replica list or the value of a config. An OwnValue can be Absent
-// or Present, but never Unknown.
+// These are special values of Edit.Before and Edit.After. For example, a new topic goes from Absent to Present.
 const (
 	Absent  = "absent"
 	Present = "present"
-	// Unknown is the value of a config that the cluster does not show.
+	// Unknown is the value of a config that the cluster does not show. An [OwnValue] is never Unknown.
 	Unknown = "unknown"
 )
 
@@ -87,8 +86,9 @@ type Edit struct {
 	// Before and After are the values in effect, as policies see them. For a topic's config they can be inherited or
 	// Unknown. To compare an edit with a cluster, use [Edit.Own], which leaves out inherited values.
 	Before, After string
-	// Causes has the addresses of the declarations that ask for the edit, and is never empty. If the
-	// edit copies replicas, Causes[i] is the cause of copy i. Further causes can follow.
+	// Causes has the addresses of the declarations that ask for the edit, and is never empty.
+	// It starts with one cause for each copy: if Copies is 2, Causes[0] and Causes[1] ask for the two copies.
+	// Any later entries ask for the edit, but for none of its copies.
 	Causes []Address
 	// Copies counts the replicas that are copied to another broker or another log dir.
 	Copies int
@@ -239,13 +239,14 @@ func (e Edit) withConfig(k *ConfigChange) Edit {
 }
 
 // edits yields an edit if the partition's replica list changes, and another if its leader changes.
-// Both are based on e, which has the topic's address. It returns false as soon as yield does.
+// An assignment that keeps its replica list is an election, and always yields the edit of the leader.
+// Both edits are based on e, whose only cause is the topic's address. It returns false as soon as yield does.
 func (a *Assignment) edits(e Edit, yield func(Edit) bool) bool {
 	partition := strconv.Itoa(int(a.Partition))
 	e.Assignment = a
-	// e.Causes starts as the topic's address, once. If chargedTo would return just that, skipping it saves an allocation.
-	hasOtherCauses := len(a.Causes) > 0
-	if hasOtherCauses || a.Copies() > 1 {
+	// Causes needs an entry for each cause and for each copy. If the topic alone is enough, avoid an allocation.
+	needsMoreCauses := len(a.Causes) > 0 || a.Copies() > 1
+	if needsMoreCauses {
 		e.Causes = a.chargedTo(e.Address)
 	}
 	if len(a.After) < len(a.Before) && !slices.Contains(e.Causes, e.Address) {
@@ -263,10 +264,9 @@ func (a *Assignment) edits(e Edit, yield func(Edit) bool) bool {
 	if len(a.Before) == 0 {
 		return true // A new partition has no leader to change.
 	}
-	// Every assignment must yield at least one edit. With onlyElects there is none yet, so the edit of the leader
-	// follows even if the leader stays.
-	keepsLeader := a.LeaderBefore == a.After[0]
-	if keepsLeader && !onlyElects {
+	changesLeader := a.LeaderBefore != a.After[0]
+	hasLeaderEdit := changesLeader || onlyElects // Without this edit, an election would yield no edit at all.
+	if !hasLeaderEdit {
 		return true
 	}
 	leader := Absent

@@ -8,7 +8,7 @@ import (
 	"ballast/state"
 )
 
-// Field is a kind of value at an address.
+// Field is a kind of value at an address. If a field has several values, the item (Key.Item) selects one.
 type Field string
 
 // These are the fields that edits change.
@@ -58,8 +58,8 @@ const (
 type FieldInfo struct {
 	// Blocks has the kinds of addresses that have the field, as Address.Block returns them.
 	Blocks []string
-	// IsDerived is true if no attribute declares the field. The planner chooses its value, so it is in no diff
-	// of two commits.
+	// IsDerived is true if the configuration has no attribute for the field, so the field is in no diff of two
+	// commits. FieldReplicas and FieldLeaders are not derived, because they also stand for a topic's placement rules.
 	IsDerived bool
 
 	// canConflict is true if the declared value is stored in the cluster, where somebody could change it by hand.
@@ -100,7 +100,7 @@ func TargetPrefixes() []string {
 	prefixes := []string{teamPrefix}
 	for _, info := range Fields {
 		for _, block := range info.Blocks {
-			if isApplyBlock := Address(block) == ThrottleKey.Address; isApplyBlock {
+			if block == "apply" {
 				continue // The apply block causes no change.
 			}
 			kind := state.ValueKindOf(block)

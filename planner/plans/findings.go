@@ -17,23 +17,26 @@ type Risk struct {
 	Ignored bool `json:"ignored,omitempty"`
 }
 
-// AddFindings appends errors and warnings to Diagnostics, which is the list that views show. A warning that is turned
-// off stays out of that list, but its code is kept for policies. AddFindings also derives the Risks of changes.
+// AddFindings appends errors and warnings to Diagnostics, which is the list that views show.
+//
+// A finding is a diagnostic about the cluster or a change. For a finding that is a warning, two more rules apply:
+//   - If an ignore_warning block turns it off, it stays out of Diagnostics. Its code is kept for policies.
+//   - If its topic has a Change, it is added to the Risks of that Change, even if it is turned off.
 func (p *Plan) AddFindings(found []diag.Diagnostic, ignored config.IgnoredWarnings) {
 	changes := make(map[string]*Change, len(p.Changes))
 	for i := range p.Changes {
 		changes[p.Changes[i].Topic] = &p.Changes[i]
 	}
 	for _, d := range found {
-		isRisk := d.Severity == diag.SeverityWarning && d.IsFinding()
-		isIgnored := isRisk && ignored.Has(d.Code, d.Topic)
+		isWarningFinding := d.Severity == diag.SeverityWarning && d.IsFinding()
+		isIgnored := isWarningFinding && ignored.Has(d.Code, d.Topic)
 		if isIgnored {
 			p.recordIgnored(d)
 		} else {
 			p.Diagnostics = append(p.Diagnostics, d)
 		}
 		for _, topic := range d.Topics() {
-			if change := changes[topic]; change != nil && isRisk {
+			if change := changes[topic]; change != nil && isWarningFinding {
 				change.addRisks(d, isIgnored)
 			}
 		}
@@ -49,8 +52,8 @@ func (c *Change) addRisks(d diag.Diagnostic, isIgnored bool) {
 // recordIgnored keeps the code of a warning that is turned off, for policies.
 func (p *Plan) recordIgnored(d diag.Diagnostic) {
 	p.IgnoredWarnings = lists.SortedUnique(append(p.IgnoredWarnings, d.Code))
-	// Policies usually find a topic's codes in the Risks of its Change. But a topic that inherits a changed default may
-	// have no Change, so its codes go into IgnoredByTopic.
+	// Policies also need the warning's topic. Usually the Risks of the topic's Change tell them. A topic that inherits
+	// a changed default may have no Change, so IgnoredByTopic keeps its codes.
 	inheritsChangedDefault := p.InheritedChange(d.Topic) != nil
 	if !inheritsChangedDefault {
 		return

@@ -40,9 +40,9 @@ func (p *Plan) Gates() (gates []string) {
 	return gates
 }
 
-// waitsForSync reports whether any move must pass GateInSync. A move that leaves its partition with more live replicas
-// need not, because it makes the partition safer. This predicts NeedsSync in package health, which also knows the
-// brokers that are down during the run.
+// waitsForSync reports whether any move must pass GateInSync. A move skips that gate if it only reorders followers,
+// or if its partition gains live replicas and so gets safer. During the run, NeedsSync in package health decides.
+// Its answer can differ, because it knows which brokers are down by then.
 func (p *Plan) waitsForSync() bool {
 	for _, c := range p.Changes {
 		for _, a := range c.Assignments {

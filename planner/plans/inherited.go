@@ -25,8 +25,8 @@ type InheritedLoss struct {
 // right to list.
 const hiddenTopics = "(hidden topics)"
 
-// LaterTopics is an entry in a list of topic names. It stands for the topics that are created after the review of a
-// pull request has taken its snapshot.
+// LaterTopics is an entry in a list of topic names. A pull request is checked against a snapshot, and merged later.
+// The entry stands for the topics that are created in between.
 const LaterTopics = "(later topics)"
 
 // String returns the loss as the object of a sentence: `records older than 1 day in topic "orders"`.
@@ -77,9 +77,9 @@ func (c *ValueChange) FindInheritingTopics(s *state.Snapshot, topicChanges []Cha
 		return
 	}
 	inheritance := state.NewInheritance(s)
-	for _, t := range withHiddenTopics(s) {
+	for _, t := range topicsWithPlaceholders(s) {
 		var own Change // It stays empty if the plan does not change the topic itself.
-		byName := func(c Change, name string) int { return strings.Compare(c.Topic, name) }
+		byName := func(change Change, name string) int { return strings.Compare(change.Topic, name) }
 		if i, found := slices.BinarySearchFunc(topicChanges, t.Name, byName); found {
 			own = topicChanges[i]
 		}
@@ -89,10 +89,10 @@ func (c *ValueChange) FindInheritingTopics(s *state.Snapshot, topicChanges []Cha
 	}
 }
 
-// withHiddenTopics returns the topics of a snapshot, sorted by name. It adds a placeholder without
+// topicsWithPlaceholders returns the topics of a snapshot, sorted by name. It adds a placeholder without
 // configs for each topic that could not be read, and one named hiddenTopics if the list of topics
 // is incomplete.
-func withHiddenTopics(s *state.Snapshot) (topics []*state.Topic) {
+func topicsWithPlaceholders(s *state.Snapshot) (topics []*state.Topic) {
 	for _, u := range s.Unread {
 		if u.What == state.PartTopicList {
 			topics = append(topics, &state.Topic{Name: hiddenTopics})
@@ -121,9 +121,8 @@ func (c *ValueChange) addInheritingTopic(t *state.Topic, own *Change, inheritanc
 	}
 }
 
-// inheritedEdit returns the edit of the default that a topic inherits as the config key. It returns nil if that
-// default does not change, or if the topic overrides it once own is applied. A topic whose configs are unknown is
-// assumed to inherit every default.
+// inheritedEdit is like InheritedAs, but for one topic: it returns nil if the topic overrides the config key after
+// its own change. A topic whose configs are unknown is assumed to inherit every default.
 func (c *ValueChange) inheritedEdit(t *state.Topic, own *Change, key string) *ValueEdit {
 	source := t.Config[key].Source
 	if planned := own.Changed(key); planned != nil {
@@ -144,13 +143,15 @@ func (c *ValueChange) inheritedTransition(
 	withOldDefaults := func(key string) (string, bool) {
 		v := c.inheritedEdit(t, own, key)
 		switch {
-		case v != nil && v.Before != nil:
+		case v == nil:
+			return withOwnChange(key)
+		case v.Before != nil:
 			return *v.Before, true
-		case v != nil && t.Config == nil: // The topic's configs are unknown, so use what other topics inherit.
+		case t.Config == nil: // The topic's configs are unknown, so use what other topics inherit.
 			value, known := inheritance.Inherited(key)
 			return value.Value, known
 		}
-		return withOwnChange(key)
+		return withOwnChange(key) // The edit adds the default, so the topic's configs show the old value.
 	}
 	withNewDefaults := func(key string) (string, bool) {
 		v := c.inheritedEdit(t, own, key)
@@ -185,8 +186,8 @@ func (v *ValueEdit) addLoss(topic string, loss RecordLoss) {
 // The snapshot must be complete, and include the entity's values. topicChanges is as in FindInheritingTopics.
 func (c *ValueChange) UnconsentedLosses(live *state.Snapshot, topicChanges []Change) (sentences []string) {
 	values, _ := live.ValuesOf(c.Entity)
-	// planned[i] and now.Values[i] are the same edit. The first has the plan's losses, the second gets the live ones.
 	planned := c.Pending(values)
+	// Find the losses again on a copy, so that planned keeps the losses that the plan shows.
 	now := ValueChange{Entity: c.Entity, Values: slices.Clone(planned)}
 	now.FindInheritingTopics(live, topicChanges)
 	for i, v := range now.Values {

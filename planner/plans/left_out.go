@@ -11,11 +11,12 @@ import (
 // An error stops a plan, unless the plan leaves out the part that has the error. The error's field LeftOut then names
 // that part. Apply, the summary and drift all rely on this one field, so they cannot disagree.
 //
-// The plan's field Unmet answers another question: is the request met once the plan has run? It has each part that is
-// left out, but also work that waits without an error, such as a drain that is postponed for a repair.
+// Plan.Unmet lists more than the parts that are left out. It also has work that waits without an error, such as a drain
+// that is postponed for a repair.
 
-// LeaveOut adds the errors of a part that the plan does not change, so that they do not stop the rest. The caller must
-// have made the plan without that part. The reason goes into Unmet, and is a sentence without a full stop.
+// LeaveOut records that the plan leaves out a part because of errs. These errors then do not stop the rest of the plan.
+// The caller must have made the plan without that part, and must pass at least one error. The reason goes into Unmet,
+// and is a sentence without a full stop.
 func (p *Plan) LeaveOut(part Key, reason string, errs ...diag.Diagnostic) {
 	for _, d := range errs {
 		d.LeftOut = string(part.Address)

@@ -14,7 +14,9 @@ import (
 // This file finds out whether a change of ACLs takes a right from the brokers, or from ballast itself.
 //
 // A cluster is called open if it allows access by default (allow.everyone.if.no.acl.found=true). Everyone can then use
-// a resource until it gets its first ACL. Brokers do not show that setting, so ballast has to infer it.
+// a resource until it gets its first ACL. Brokers do not show that setting, so ballast has to infer it:
+//   - provesOpen is the strong evidence.
+//   - SeemsOpen is the weak evidence. mayRelyOnOpenAccess adds that the cluster resource has no ACL yet.
 
 // ClusterLockout is the code for a change that can take ClusterAction from the brokers.
 const ClusterLockout = "cluster_lockout"
@@ -62,8 +64,8 @@ func (t *AccessTransition) brokerLockouts() (found []diag.Diagnostic) {
 }
 
 // firstClusterACLLockouts protects a cluster whose brokers seem to work without any ACL. Its first ACLs must give both
-// the brokers and ballast their rights at once. So the plan must add no DENY rule: apply creates DENY rules before
-// ALLOW rules, which could end the open access too early.
+// the brokers and ballast their rights at once. Apply creates DENY rules before ALLOW rules, and a DENY rule could
+// end the open access too early. So the plan must add no DENY rule.
 func (t *AccessTransition) firstClusterACLLockouts() (found []diag.Diagnostic) {
 	if !t.mayRelyOnOpenAccess() {
 		return nil
@@ -131,11 +133,11 @@ func (c *AccessChange) locksOutBallast(detail string) diag.Diagnostic {
 }
 
 // bansUnknownHost reports whether a right is lost to a DENY rule for everybody on one host, and no ACL suggests that
-// ballast runs there.
+// ballast runs there. An existing ACL suggests that if it names a host and matches ballast's attempt.
 func (t *AccessTransition) bansUnknownHost(lost lostRight) bool {
-	isFromThere := func(acl state.ACL) bool { return acl.Host != state.Wildcard && acl.Matches(lost.Attempt) }
+	namesAttemptsHost := func(acl state.ACL) bool { return acl.Host != state.Wildcard && acl.Matches(lost.Attempt) }
 	bansOneHost := lost.cause.Deny && lost.cause.Principal == state.AnyUser && lost.cause.Host != state.Wildcard
-	return bansOneHost && !slices.ContainsFunc(t.Before.On(lost.resource), isFromThere)
+	return bansOneHost && !slices.ContainsFunc(t.Before.On(lost.resource), namesAttemptsHost)
 }
 
 // usedOperations are the operations that ballast uses outside of its journal. docs/guides/connect.md lists them.
@@ -200,11 +202,8 @@ func (t *AccessTransition) realLossFilter(principal string) func(lostRight) bool
 		if isAdmin || l.cause.Principal == principal {
 			return true // Somebody wrote an ACL for this principal, so it is probably no super user.
 		}
-		// The principal may have the right only because the cluster is open. Two kinds of ACL then take the right away:
-		// a DENY rule, and the first ACL of the resource. Only a first ACL can do so without matching the principal's
-		// request. For example, the first ALLOW for User:app on a topic shuts out all other principals.
-		isFirstACL := !l.cause.Matches(l.Attempt)
-		return mayRelyOnOpen && (l.cause.Deny || isFirstACL)
+		// The principal may have the right only because the cluster is open. A DENY rule or a first ACL then ends it.
+		return mayRelyOnOpen && (l.cause.Deny || l.isSideEffectOfFirstACL())
 	}
 }
 

@@ -16,7 +16,8 @@ type LogDirMove struct {
 	To     string         `json:"to"`
 	// Bytes is how much is left to copy, or nil if that is unknown.
 	Bytes *int64 `json:"bytes,omitempty"`
-	// Cause is the broker's address if the log dir From is drained, and BalanceAddress otherwise.
+	// Cause is the block that asks for the move: the broker block if the source log dir is drained, and otherwise
+	// BalanceAddress.
 	Cause Address `json:"cause"`
 	// InFlight is true if the move is already running. Apply then only waits for it.
 	InFlight bool `json:"in_flight,omitempty"`
@@ -74,9 +75,8 @@ func (p *Plan) ClosesLogDir(id state.BrokerID, path string) bool {
 	})
 }
 
-// addLogDirMoves adds one step per broker and cause. Each step waits for the reassignments that
-// involve its broker, because those can free space, and would compete for the same disks. With reclaim_first, it also
-// waits for the deletions of topics.
+// addLogDirMoves adds one step per broker and cause. Each step waits for the reassignments that involve its broker,
+// because those can free space, and would compete for the same disks.
 func (o *stepBuilder) addLogDirMoves(moves []LogDirMove) {
 	if len(moves) == 0 {
 		return
@@ -98,7 +98,11 @@ func (o *stepBuilder) addLogDirMoves(moves []LogDirMove) {
 		g := group{broker: m.Broker, cause: m.Cause}
 		if _, hasStep := stepIDs[g]; !hasStep {
 			step := Step{Kind: MoveLogDir, Address: m.Cause, Broker: &g.broker, Throttle: o.settings.BytesPerSecond}
-			stepIDs[g] = o.add(step, append(reassignStepsOf[m.Broker], o.lastDeletion)...)
+			waitsFor := reassignStepsOf[m.Broker]
+			if o.lastDeletion != 0 { // With reclaim_first, topics are deleted before any move.
+				waitsFor = append(waitsFor, o.lastDeletion)
+			}
+			stepIDs[g] = o.add(step, waitsFor...)
 		}
 		step := o.step(stepIDs[g])
 		step.LogDirMoves = append(step.LogDirMoves, m)

@@ -62,13 +62,14 @@ func (r LostRecords) isPartOf(whole LostRecords) bool {
 	if whole.Rule == LossUnknown {
 		return true
 	}
-	// The lost records lie between To and From. So lowering 10 days to 7 is a part of lowering 30 days to 5.
-	startsWithin := whole.From == nil || (r.From != nil && *r.From <= *whole.From)
-	endsWithin := r.To >= whole.To
+	// A limit falls from From to To, and the records in between are lost.
+	// So lowering 10 days to 7 is a part of lowering 30 days to 5.
+	fromIsNoHigher := whole.From == nil || (r.From != nil && *r.From <= *whole.From)
+	toIsNoLower := r.To >= whole.To
 	isExtra := func(partition int32) bool { return !slices.Contains(whole.Partitions, partition) }
 	addsPartitions := slices.ContainsFunc(r.Partitions, isExtra)
 	addsLatest := r.EvenLatest && !whole.EvenLatest
-	return r.Rule == whole.Rule && startsWithin && endsWithin && !addsPartitions && !addsLatest
+	return r.Rule == whole.Rule && fromIsNoHigher && toIsNoLower && !addsPartitions && !addsLatest
 }
 
 // String returns the loss as the object of a sentence, such as "records older than 7 days", or "".

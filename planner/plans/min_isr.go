@@ -15,8 +15,8 @@ import (
 // the new replica is in sync.
 type TemporaryMinISR struct {
 	Topic string `json:"topic"`
-	// Value is min.insync.replicas during the moves. It is the smallest number of replicas of any
-	// partition that gains a replica.
+	// Value is min.insync.replicas during the moves. It is the smallest number of replicas that a
+	// partition has before it gains one.
 	Value int `json:"value"`
 	// Before is the value that would be in effect if apply did not lower it.
 	Before int `json:"before"`
@@ -43,11 +43,11 @@ func TemporaryMinISRFor(c *Change, s *state.Snapshot, minISR int) *TemporaryMinI
 		}
 		p := &t.Partitions[a.Partition]
 		replicas := p.Target()
+		// To replace a running move, apply first cancels it. If the partition heads for a.After, that has happened.
 		replacesRunningMove := a.Origin != nil
-		// The cancel is done once the partition heads for a.After.
 		mustStillCancel := replacesRunningMove && !state.SameSet(replicas, a.After)
 		if mustStillCancel {
-			// Apply cancels the running move first, so the new move starts from the old replicas.
+			// After the cancel, the new move starts from the old replicas.
 			replicas = state.Without(p.Replicas, p.Adding)
 		}
 		if gainsReplica := state.CountWithout(a.After, replicas) > 0; gainsReplica {
@@ -77,8 +77,8 @@ func (c *Change) MinISRDuringMoves(before int) int {
 	return before
 }
 
-// RestoresWrites reports whether a partition refuses writes with acks=all, and a move to the given replicas gives it
-// more online replicas. Such a move starts first, and neither a pause nor a cancel stops it. The result is false if
+// RestoresWrites reports whether a move to the given replicas gives more online replicas to a partition that refuses
+// writes with acks=all. Such a move starts first, and neither a pause nor a cancel stops it. The result is false if
 // minISR is 0, which means unknown.
 func RestoresWrites(s *state.Snapshot, p *state.Partition, after []state.BrokerID, minISR int) bool {
 	online := func(replicas []state.BrokerID) int {

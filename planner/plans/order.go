@@ -84,8 +84,9 @@ func topicUpdates(changes []Change, inFlight []InFlight) (out []*Change) {
 
 // add appends a step, and returns its id. The step waits for the steps with the given ids. Ids of 0 are ignored.
 //
-// Kafka refuses a replica list that names a cordoned broker. So if the plan removes that cordon, a step with such a
-// list runs only if the removal succeeds. A demotion is the exception: it runs even if the removal fails.
+// Kafka refuses a replica list that names a cordoned broker. So a step with such a list needs the step that removes the
+// cordon: it runs only if the removal succeeds. A demotion does not need the removal. It only waits for the removal to
+// end, which addCordonsAndDemotions arranges.
 func (o *stepBuilder) add(s Step, after ...int) int {
 	s.ID = len(o.steps) + 1
 	s.Address = cmp.Or(s.Address, TopicAddress(s.Topic))
@@ -189,6 +190,12 @@ func moveOf(topic string, a *Assignment) Move {
 	return Move{Topic: topic, Partition: a.Partition, Before: a.Before, After: a.After}
 }
 
+// unchangedMove returns a move that keeps the replica list as it is. A step uses it for a partition that the step only
+// waits for, or whose leader it elects.
+func unchangedMove(topic string, partition int32, replicas []state.BrokerID) Move {
+	return Move{Topic: topic, Partition: partition, Before: replicas, After: replicas}
+}
+
 // deleteSteps returns a step, still without an id, for each topic that the plan deletes.
 func deleteSteps(changes []Change) (steps []Step) {
 	for i := range changes {
@@ -213,8 +220,8 @@ func (o *stepBuilder) addDeletionsBeforeMoves(deletions []Step) {
 	o.lastDeletion = o.add(deletions[last], otherIDs...)
 }
 
-// addDeletionsAfterMoves adds deletions that wait for all moves. To keep waits_for short, only the first deletion
-// lists the moves, and the other deletions wait for the first.
+// addDeletionsAfterMoves adds deletions that wait for all reassign steps. To keep waits_for short, only the first
+// deletion lists those steps, and the other deletions wait for the first.
 func (o *stepBuilder) addDeletionsAfterMoves(deletions []Step) {
 	if len(deletions) == 0 {
 		return
@@ -243,7 +250,7 @@ func (o *stepBuilder) addUpdate(c *Change, moving []*InFlight) {
 		if isNewPartition {
 			added = append(added, moveOf(c.Topic, a))
 		} else if needsElection(a, moving) {
-			elections = append(elections, Move{Topic: c.Topic, Partition: a.Partition, Before: a.After, After: a.After})
+			elections = append(elections, unchangedMove(c.Topic, a.Partition, a.After))
 		}
 	}
 	if len(added) > 0 {
@@ -280,18 +287,15 @@ func (o *stepBuilder) addReassign(c *Change, moving []*InFlight, configID int) i
 	s := Step{Kind: Reassign, Topic: c.Topic, Throttle: o.settings.BytesPerSecond}
 	s.Moves = make([]Move, 0, len(c.Assignments))
 	for _, f := range moving {
-		a := c.Assignment(f.Partition)
-		// A wanted reassignment already leads to the planned replicas. A move from Target to Target makes apply wait
-		// for it. If the partition is also demoted, the next loop adds the move instead.
-		isDemoted := a != nil && a.Interim != nil
-		if f.Wanted && !isDemoted {
-			s.Moves = append(s.Moves, Move{Topic: c.Topic, Partition: f.Partition, Before: f.Target, After: f.Target})
+		if replicas, onlyWaits := awaitedReplicas(f, c.Assignment(f.Partition)); onlyWaits {
+			s.Moves = append(s.Moves, unchangedMove(c.Topic, f.Partition, replicas))
 		}
 	}
 	for i := range c.Assignments {
 		a := &c.Assignments[i]
-		m, isNeeded := reassignmentOf(c.Topic, a, findInFlight(moving, a.Partition))
-		if !isNeeded {
+		m := reassignmentOf(c.Topic, a, moving)
+		changesExistingList := len(m.Before) > 0 && !slices.Equal(m.Before, m.After)
+		if !changesExistingList {
 			continue
 		}
 		s.Moves = append(s.Moves, m)
@@ -313,25 +317,35 @@ func (o *stepBuilder) addReassign(c *Change, moving []*InFlight, configID int) i
 	return id
 }
 
-// reassignmentOf returns the move of an assignment, and whether the reassign step needs it. The last
-// argument is the partition's running reassignment, or nil.
-func reassignmentOf(topic string, a *Assignment, running *InFlight) (m Move, isNeeded bool) {
-	m = moveOf(topic, a)
-	// A demoted partition has three lists in turn: Before, Interim and After, such as [1 2 3], [2 3 1] and [2 3 4].
-	// Its move usually still reads Before -> After, since apply accepts Interim in place of Before (see IsStopover).
-	// In two cases, the move reads Interim -> After:
-	//   - The partition is already moving. The demotion makes Interim the target of the running move.
-	//   - After equals Before, as in [1 2 3], [2 1 3] and [1 2 3]. Before -> After would seem to change nothing.
-	isDemoted := a.Interim != nil
-	isMoving := running != nil
-	if isDemoted && (isMoving || slices.Equal(a.Before, a.After)) {
-		m.Before = a.Interim
+// awaitedReplicas reports whether the reassign step only waits for a running reassignment, and returns the replica list
+// that it waits for. The argument a is the partition's assignment, or nil.
+func awaitedReplicas(running *InFlight, a *Assignment) (replicas []state.BrokerID, onlyWaits bool) {
+	if !running.Wanted {
+		return nil, false
 	}
-	// The step waits for a wanted reassignment by having a move for its partition, even a move that changes nothing.
-	// A demoted partition gets that move here. Any other partition gets it from the first loop of addReassign.
-	isAwaited := isDemoted && isMoving && running.Wanted
-	changesList := len(m.Before) > 0 && !slices.Equal(m.Before, m.After)
-	return m, isAwaited || changesList
+	if a != nil && a.Interim != nil {
+		// The demotion makes Interim the target. If After has another order, the step must also submit After.
+		return a.Interim, slices.Equal(a.Interim, a.After)
+	}
+	return running.Target, true
+}
+
+// reassignmentOf returns an assignment's move for the reassign step.
+//
+// A demoted partition has three lists in turn: Before, Interim and After, such as [1 2 3], [2 3 1] and [2 3 4]. Its
+// move usually still starts from Before, because apply accepts Interim in place of Before.
+func reassignmentOf(topic string, a *Assignment, moving []*InFlight) Move {
+	m := moveOf(topic, a)
+	if a.Interim == nil {
+		return m
+	}
+	switch {
+	case findInFlight(moving, a.Partition) != nil:
+		m.Before = a.Interim // The demotion makes Interim the target of the running move.
+	case slices.Equal(a.Before, a.After):
+		m.Before = a.Interim // With [1 2 3], [2 1 3] and [1 2 3], a move from Before would seem to change nothing.
+	}
+	return m
 }
 
 func findInFlight(moving []*InFlight, partition int32) *InFlight {
@@ -355,9 +369,10 @@ func needsElection(a *Assignment, moving []*InFlight) bool {
 		// The demotion elects the leader, and must not wait for the end of the copy.
 		return false
 	}
-	// While a move runs, a.Before is its target. If the target lacks the current leader, Kafka picks another one when
-	// that move ends. So even a plan that ends with the current leader must elect it again.
-	leaderIsLeaving := isMoving && !slices.Contains(a.Before, a.LeaderBefore)
+	// If a running move drops the current leader, Kafka picks another leader when that move ends. So even a plan that
+	// ends with the current leader must elect it again.
+	runningTarget := a.Before // For a moving partition, Before is the target of the running move.
+	leaderIsLeaving := isMoving && !slices.Contains(runningTarget, a.LeaderBefore)
 	return a.LeaderBefore != a.LeaderAfter || leaderIsLeaving
 }
 

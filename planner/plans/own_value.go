@@ -65,8 +65,7 @@ func (c StepConfig) Own() (before, after OwnValue) {
 	return SetOrAbsent(c.Before), SetOrAbsent(c.After)
 }
 
-// Own returns the own values before and after the edit. For a topic's config, they can differ from the fields Before
-// and After, which have the values in effect.
+// Own returns the own values before and after the edit.
 func (e *Edit) Own() (before, after OwnValue) {
 	switch {
 	case e.Config != nil:
@@ -74,13 +73,16 @@ func (e *Edit) Own() (before, after OwnValue) {
 	case e.Value != nil:
 		return e.Value.Own()
 	}
+	// Other fields, such as a partition count, inherit nothing. So their values in effect are also their own values.
 	return OwnValue(e.Before), OwnValue(e.After)
 }
 
 // Reading is what a cluster shows for a key.
 type Reading struct {
-	// Value is "" if the value is unknown. It is also "" for a setting of a topic that does not exist, and for a key
-	// that has no single value in the cluster, such as a replication factor or a placement rule.
+	// Value is the key's own value, which can be Absent. It is "" if there is no answer:
+	//   - The value could not be read. See WhyUnknown.
+	//   - The key is a setting of a topic that does not exist.
+	//   - The key has no single value in the cluster, such as a replication factor or a placement rule.
 	Value OwnValue
 	// WhyUnknown is a sentence without a full stop if the value could not be read. Otherwise it is "".
 	WhyUnknown string
@@ -172,8 +174,9 @@ func (k Key) Same(a, b OwnValue) bool {
 func (k Key) Show(v OwnValue) string {
 	entity, isEntity := k.Address.Entity()
 	text := v.Text()
+	isMaxBytes := k.Field == FieldConsent && v.Int() > 0 // No other attribute of FieldConsent is a number.
 	switch {
-	case k.Field == FieldConsent && v.Int() > 0: // The only consent that is a number is max_bytes.
+	case isMaxBytes:
 		return phrase.Bytes(v.Int())
 	case k.Field != FieldConfig && k.Field != FieldValue:
 		return string(v)
@@ -199,8 +202,8 @@ func needsQuotes(text string) bool {
 // returns all values exactly.
 func (k Key) ShowApart(values ...OwnValue) []string {
 	rounded := lists.Map(values, k.Show)
-	stayDistinct := len(lists.Set(rounded)) == len(lists.Set(values))
-	if stayDistinct {
+	distinctValues, distinctRounded := len(lists.Set(values)), len(lists.Set(rounded))
+	if distinctRounded == distinctValues {
 		return rounded
 	}
 	return lists.Map(values, k.showExactly)

@@ -78,8 +78,8 @@ type Plan struct {
 	// IgnoredWarnings has the sorted codes of the warnings that ignore_warning blocks have removed
 	// from Diagnostics.
 	IgnoredWarnings []string `json:"ignored_warnings,omitempty"`
-	// IgnoredByTopic has the codes of the ignored warnings of each topic that inherits a changed broker default.
-	// Policies usually read a topic's codes from Change.Risks, but a topic that only inherits has no Change.
+	// IgnoredByTopic has the codes of ignored warnings, but only for topics that inherit a changed broker default.
+	// Such a topic can lack a Change, so policies cannot rely on Change.Risks for its codes.
 	IgnoredByTopic map[string][]string `json:"ignored_warnings_by_topic,omitempty"`
 	Assumptions    Assumptions         `json:"bound"`
 	// Checksum covers the whole document. It must remain the last field, because Encode appends it to
@@ -145,8 +145,8 @@ type Broker struct {
 	Drains bool `json:"drains,omitempty"`
 	// Dead is true if the replicas must leave because the broker has dead = true.
 	Dead bool `json:"dead,omitempty"`
-	// KeepsCordon is true if the broker has drain = true and may support cordons, even if it is outside of the scope.
-	// The broker should then stay cordoned: if a run lifts the cordon for a while, apply restores it.
+	// KeepsCordon is true if apply restores the broker's cordon after lifting it for a while. It is set for each broker
+	// with drain = true, also outside of the scope, unless the broker's configs show that it does not support cordons.
 	KeepsCordon bool `json:"keeps_cordon,omitempty"`
 	// LiftsCordon is true if apply can lift the broker's cordon while demotions reorder its partitions.
 	LiftsCordon bool `json:"lifts_cordon,omitempty"`

@@ -29,7 +29,7 @@ func (p *Plan) Remainder(live *state.Snapshot) []Unmet {
 			continue
 		}
 		if e.Assignment != nil && e.Assignment.EndsDemotion() {
-			u.State = Exempt // The edit only gives a broker its share of leaders back, which never counts as drift.
+			u.State = Exempt // Moving leaders back to a broker after its demotion never counts as drift.
 		}
 		conflictsWithDeletion := u.State == Conflict && e.Change != nil && e.Change.isGoneFrom(live)
 		if conflictsWithDeletion && !p.asksForTopic(&e) {
@@ -91,7 +91,8 @@ func (b *Broker) correctForDrain(live *state.Snapshot, remainder []Unmet) []Unme
 		}
 	}
 	drain, dead := BrokerKey(b.ID, FieldDrain, ""), BrokerKey(b.ID, FieldDead, "")
-	isFailedEditOfBroker := func(u Unmet) bool { return u.Fails() && slices.Contains(u.Causes, drain.Address) }
+	brokerAddress := drain.Address
+	isFailedEditOfBroker := func(u Unmet) bool { return u.Fails() && slices.Contains(u.Causes, brokerAddress) }
 	keepsMoreThanPlanned := len(staying) > b.After.Replicas
 	switch {
 	case isEmpty:
@@ -115,8 +116,7 @@ func unmetIf(condition bool, s UnmetState, format string, args ...any) Unmet {
 	return Unmet{State: s, Reason: fmt.Sprintf(format, args...)}
 }
 
-// compareWith returns the state and the reason of an edit that a cluster does not show. Otherwise it returns the
-// zero value.
+// compareWith returns the zero value if a cluster shows the edit. If not, it returns the edit's state and the reason.
 func (e *Edit) compareWith(live *state.Snapshot) Unmet {
 	if e.Broker != nil || e.LogDirMove != nil {
 		return e.compareBroker(live)
@@ -215,9 +215,10 @@ func (e *Edit) compareBroker(live *state.Snapshot) Unmet {
 	switch {
 	case b.Config == nil:
 		return Unmet{State: Unverified, Reason: "its cordon cannot be read"}
-	case *e.Broker.Cordons: // Operators such as Strimzi's remove cordons, which does no harm by itself.
+	case *e.Broker.Cordons: // The plan sets the cordon.
+		// A missing cordon is not a Conflict: operators such as Strimzi's remove cordons, which does no harm by itself.
 		return unmetIf(cordon == "", Temporary, "its cordon was removed")
-	default:
+	default: // The plan removes the cordon.
 		const allLogDirs = "*"
 		return unmetIf(cordon == allLogDirs, Conflict, "it is cordoned again")
 	}

@@ -35,28 +35,32 @@ type RunningMove struct {
 // ReplacementBy returns how to replace the running move with a move to the given replicas. If possible, it keeps the
 // copies that the new list still needs.
 //
-// Kafka compares a new list with all present replicas. If the list adds no replica, the controller keeps the running
-// move's adding replicas. If it drops none, the controller keeps the removing replicas
-// (ReplicationControlManager.changePartitionReassignment). The move then hangs, or ends on the wrong brokers. So only a
-// list that both adds and drops replicas can be submitted during a move.
+// A new list can be submitted during a move only if it both adds and drops replicas, compared with all present
+// replicas. The reason is in Kafka's ReplicationControlManager.changePartitionReassignment:
+//
+//   - If the list adds no replica, the controller does not update the partition's adding replicas.
+//   - If the list drops no replica, the controller does not update the partition's removing replicas.
+//
+// In both cases the move hangs, or ends on the wrong brokers.
 func (m RunningMove) ReplacementBy(after []state.BrokerID) Replacement {
 	target := m.Target()
-	added := state.Without(m.Adding, m.Removing) // These are the new replicas that are in the target.
+	added := state.Without(m.Adding, m.Removing) // A replica that is in both lists is not in the target.
 	keptCopies := lists.Filter(added, func(id state.BrokerID) bool { return slices.Contains(after, id) })
 	// The new list keeps the result of the move if it has all that the move adds, and nothing that the move removes.
 	keepsResult := len(keptCopies) == len(added) && !state.Overlap(m.Removing, after)
-	stillCopying := state.CountWithout(keptCopies, m.ISR)
-	hasFinishedCopy := stillCopying < len(keptCopies) // The new list needs that copy, and a cancel would discard it.
+	isStillCopying := state.CountWithout(keptCopies, m.ISR) > 0
+	hasFinishedCopy := state.Overlap(keptCopies, m.ISR) // The new list needs that copy, and a cancel would discard it.
 	canCancel := len(m.Inherited) == 0 && !hasFinishedCopy
 	// The move is a repair if it is still copying to online brokers, and removes no replica that is online.
 	removesOnlyOffline := !slices.ContainsFunc(m.Removing, m.IsOnline)
-	isRepairing := stillCopying > 0 && m.allOnline(added) && removesOnlyOffline
+	isRepairing := isStillCopying && m.allOnline(added) && removesOnlyOffline
 	addsAndDrops := state.CountWithout(after, m.Replicas) > 0 && state.CountWithout(m.Replicas, after) > 0
-	droppedFromTarget := state.Without(target, after)
+	// The new move is urgent if it drops an offline replica that the running move would leave in place.
+	newMoveCanWait := m.allOnline(state.Without(target, after))
 	// The cases go from the cheapest way to the last resort.
 	switch {
-	case keepsResult && m.allOnline(droppedFromTarget):
-		return FinishFirst // No copy is wasted. The new move replaces no offline replica, so it can wait.
+	case keepsResult && newMoveCanWait:
+		return FinishFirst // No copy is wasted.
 	case keepsResult && isRepairing:
 		return FinishFirst // Starting the new move's copies now would only slow the repair down.
 	case len(keptCopies) == 0 && canCancel:

@@ -9,30 +9,36 @@ import (
 
 // Scope is the set of addresses that a plan can change. Flags such as -target and -changed limit
 // it. Declarations outside of the scope still restrict where replicas can go, but cause no changes.
-// The zero Scope includes everything.
+//
+// There are four kinds of scope:
+//
+//	made by       Limited  ByKeys  includes
+//	Scope{}       false    false   everything
+//	Only          true     false   all keys at the Addresses, as for -target topic.orders
+//	WithSettings  true     false   the Keys, and all keys at those Addresses that have no entry in Keys
+//	OnlyKeys      true     true    only the Keys, as for -changed
 type Scope struct {
 	Limited bool `json:"limited"`
 	// Addresses is sorted, and has a meaning only if Limited is true.
 	Addresses []Address `json:"addresses,omitempty"`
 
-	// ByKeys says what the scope has of an address that has no entry in Keys:
-	//   - If it is false, the scope has the whole address. This is how -target works.
-	//   - If it is true, the scope has none of the address's values. A merge uses this to apply only what its commits
-	//     changed.
+	// ByKeys means that a key is in the scope only if Keys lists it. A merge sets ByKeys, to apply only what its
+	// commits changed.
 	ByKeys bool `json:"by_keys,omitempty"`
 	// Keys narrows addresses down to single declared values, and is sorted. For example, with the key
 	// "topic.orders:retention.ms", the plan changes only that config of "orders".
 	//
-	// A key of placement rules (FieldReplicas or FieldLeaders) applies to the whole topic, so its Item is "".
-	// In a key of the replication factor, Item is the number of one partition, or "" for all of them.
+	// In keys about a topic's partitions, Key.Item is:
+	//   - for FieldReplicas and FieldLeaders, always "", because placement rules apply to the whole topic;
+	//   - for FieldReplicationFactor, the number of one partition, or "" for all partitions.
 	Keys []Key `json:"keys,omitempty"`
 	// Unmoved lists the topics whose partitions stay on their brokers, sorted. The planner narrows the scope in this
 	// way so that a topic that cannot move does not block a drain of all the others.
 	Unmoved []string `json:"unmoved,omitempty"`
 }
 
-// OnlyKeys returns the scope of exactly these keys. The key of an ACL does not name a team, so the
-// caller must also pass the addresses of the grantees whose ACLs are among the keys.
+// OnlyKeys returns the scope of exactly these keys. For each key of an ACL, the caller must also pass the address of
+// the ACL's grantee. That address includes the grantee's team, which the key's own address lacks.
 func OnlyKeys(keys []Key, addresses ...Address) Scope {
 	for _, key := range keys {
 		addresses = append(addresses, key.Address)
@@ -53,8 +59,8 @@ func (s Scope) HasKey(key Key) bool {
 // to single values.
 func (s Scope) HasAll(a Address) bool { return !s.ByKeys && s.Has(a) && len(s.KeysOf(a)) == 0 }
 
-// WithSettings returns a scope with the Addresses of s as a whole, plus the given keys. For example, adding the key
-// of retention.ms of "orders" does not add the rest of that topic. s must be limited, and must have no Keys.
+// WithSettings returns s plus single keys. For example, adding the key "topic.orders:retention.ms" adds that config,
+// but not the rest of the topic. s must be limited, and must have no Keys.
 func (s Scope) WithSettings(keys []Key) Scope {
 	// A key would narrow an address that the scope already has as a whole.
 	atNewAddresses := lists.Filter(keys, func(k Key) bool { return !s.Has(k.Address) })
@@ -63,7 +69,7 @@ func (s Scope) WithSettings(keys []Key) Scope {
 	return wider
 }
 
-// IsUnmoved reports whether Unmoved has a topic.
+// IsUnmoved reports whether the topic is listed in Unmoved.
 func (s Scope) IsUnmoved(topic string) bool {
 	_, found := slices.BinarySearch(s.Unmoved, topic)
 	return found
@@ -79,22 +85,23 @@ func (s Scope) KeysOf(a Address) []Key {
 	return s.Keys[first:end]
 }
 
-// Covers reports whether the scope has a declaration that asks for an edit. If ByKeys is true, the scope must have
-// the edit's own key, or one of these:
-//   - for a setting of a topic, the key that creates the topic;
-//   - for any other edit, such as a move, a key at an address that causes the edit. Keys of configs, ACLs and plain
-//     values do not count, since they move nothing.
+// Covers reports whether a declaration in the scope asks for the edit e.
 func (s Scope) Covers(e *Edit) bool {
 	if !s.ByKeys {
 		return slices.ContainsFunc(e.Causes, s.Has)
 	}
-	isTopicSetting := e.Change != nil && e.Assignment == nil
-	if isTopicSetting {
-		return s.HasKey(e.Key) || s.HasKey(Key{Address: e.Address, Field: FieldExists})
+	if s.HasKey(e.Key) {
+		return true
 	}
+	editsTopic, editsPlacement := e.Change != nil, e.Assignment != nil
+	if editsTopic && !editsPlacement {
+		// Creating a topic asks for all of its settings.
+		return s.HasKey(Key{Address: e.Address, Field: FieldExists})
+	}
+	// Any other edit can follow from a key at one of its Causes. For example, a broker's drain asks for moves.
 	mayCauseMoves := func(k Key) bool { return k.Field != FieldConfig && k.Field != FieldACL && k.Field != FieldValue }
 	isCovered := func(cause Address) bool { return slices.ContainsFunc(s.KeysOf(cause), mayCauseMoves) }
-	return s.HasKey(e.Key) || slices.ContainsFunc(e.Causes, isCovered)
+	return slices.ContainsFunc(e.Causes, isCovered)
 }
 
 // Only returns the scope of exactly these addresses. Without arguments, it returns a scope in which a plan

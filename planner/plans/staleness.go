@@ -18,11 +18,13 @@ import (
 func Stale(p *Plan, live *state.Snapshot) []string {
 	s := &staleCheck{plan: p, live: live}
 	s.compare("the cluster", p.Cluster.ID, live.ClusterID)
+	placesReplicas := false
 	for i := range p.Changes {
-		s.checkTopic(&p.Changes[i])
+		hasUnplaced := s.checkTopic(&p.Changes[i])
+		placesReplicas = placesReplicas || hasUnplaced
 	}
 	s.checkLogDirs()
-	if s.placesReplicas { // The calls of checkTopic above work this out.
+	if placesReplicas { // Brokers and racks matter only while replicas are still to be placed.
 		s.checkBrokers()
 	}
 	return append(s.found, StaleValues(p, live)...)
@@ -40,8 +42,8 @@ func StaleValues(p *Plan, live *state.Snapshot) (found []string) {
 	return found
 }
 
-// HasStaleReplicas reports whether replica lists have changed so that the plan cannot finish. That includes the
-// cancellation of a move that the plan only waits for. It needs only the cluster's metadata.
+// HasStaleReplicas reports whether replica lists have changed so that the plan cannot finish. For example, the
+// plan waits for a running reassignment, and somebody cancels it. HasStaleReplicas needs only the cluster's metadata.
 func HasStaleReplicas(p *Plan, live *state.Snapshot) bool {
 	for _, m := range p.InFlight {
 		tp := state.TopicPartition{Topic: m.Topic, Partition: m.Partition}
@@ -60,12 +62,9 @@ func HasStaleReplicas(p *Plan, live *state.Snapshot) bool {
 
 // staleCheck compares what a plan assumes with a cluster.
 type staleCheck struct {
-	plan *Plan
-	live *state.Snapshot
-	// placesReplicas is true if some replicas are not yet on their planned brokers. Only then does a
-	// change of the brokers or their racks make the plan stale.
-	placesReplicas bool
-	found          []string
+	plan  *Plan
+	live  *state.Snapshot
+	found []string
 }
 
 // compare records a difference if the planned and the live description of a subject differ.
@@ -79,7 +78,8 @@ func (s *staleCheck) report(subject, planned, live string) {
 	s.found = append(s.found, fmt.Sprintf("%s: was %s when the plan was made, but is now %s", subject, planned, live))
 }
 
-func (s *staleCheck) checkTopic(c *Change) {
+// checkTopic checks the topic of one change. It also returns whether some replicas are not yet as planned.
+func (s *staleCheck) checkTopic(c *Change) (hasUnplaced bool) {
 	t := s.live.Topic(c.Topic)
 	subject := TopicAddress(c.Topic).Words()
 	isRecreated := t != nil && c.TopicID != "" && t.ID != c.TopicID
@@ -87,34 +87,38 @@ func (s *staleCheck) checkTopic(c *Change) {
 	case isRecreated:
 		s.report(subject, "the topic with id "+c.TopicID, "another topic of that name")
 	case c.Action == Delete:
-		return // The step itself checks the topic's size, right before it deletes.
+		return false // The step itself checks the topic's size, right before it deletes.
 	case t == nil && c.Action == Create:
 		// The topic is still to be created. The plan has chosen its brokers, unless the cluster places replicas itself.
-		s.placesReplicas = s.placesReplicas || !c.Hosted
+		hasUnplaced = !c.Hosted
 	case t == nil:
 		s.report(subject, "an existing topic", "deleted")
 	default:
-		s.checkPartitions(subject, c, t)
+		hasUnplaced = s.checkPartitions(subject, c, t)
 		s.checkConfigs(subject, c, t)
 	}
+	return hasUnplaced
 }
 
 // checkPartitions checks that the number of partitions, and each changed replica list, is either as
-// before the change or as after it.
-func (s *staleCheck) checkPartitions(subject string, c *Change, t *state.Topic) {
+// before the change or as after it. It also returns whether some replicas are not yet as planned.
+func (s *staleCheck) checkPartitions(subject string, c *Change, t *state.Topic) (hasUnplaced bool) {
 	count := len(t.Partitions)
-	lacksPlannedCount := c.Partitions != nil && count != c.Partitions.After
-	// A topic that the plan creates gets all its partitions at once, so it has no old count to grow from.
-	mustStillGrow := lacksPlannedCount && c.Action != Create && count == c.Partitions.Before
-	if lacksPlannedCount && !mustStillGrow {
+	mustStillGrow := false
+	switch {
+	case c.Partitions == nil || count == c.Partitions.After:
+		// The count is as planned.
+	case c.Action != Create && count == c.Partitions.Before: // A created topic gets all its partitions at once.
+		mustStillGrow = true
+	default:
 		s.compare(subject, phrase.Count(c.Partitions.Before, "partition"), phrase.Count(count, "partition"))
-		return
+		return false
 	}
 	for i := range c.Assignments {
 		a := &c.Assignments[i]
 		isNewPartition := len(a.Before) == 0
 		if mustStillGrow && isNewPartition {
-			s.placesReplicas = true
+			hasUnplaced = true
 			continue
 		}
 		var replicas []state.BrokerID
@@ -124,18 +128,25 @@ func (s *staleCheck) checkPartitions(subject string, c *Change, t *state.Topic) 
 		if slices.Equal(replicas, a.After) {
 			continue
 		}
-		s.placesReplicas = true
-		if !a.IsStopover(replicas) { // A stopover is a list that apply itself sets on the way to a.After.
-			s.compare(moveOf(c.Topic, a).Key().String(), fmt.Sprint(a.Before), fmt.Sprint(replicas))
+		hasUnplaced = true
+		// A stopover is a replica list that apply itself sets on the way to a.After.
+		isExpected := slices.Equal(replicas, a.Before) || a.IsStopover(replicas)
+		if !isExpected {
+			partition := moveOf(c.Topic, a).Key()
+			s.report(partition.String(), fmt.Sprint(a.Before), fmt.Sprint(replicas))
 		}
 	}
+	return hasUnplaced
 }
 
 // checkConfigs checks that each override is either as before the change or as after it. It also
 // checks the overrides that the plan keeps, but not those that other tools manage.
 func (s *staleCheck) checkConfigs(subject string, c *Change, t *state.Topic) {
 	before, wasReadable := s.plan.Assumptions.Overrides[c.Topic]
-	if c.Action == Update && (!wasReadable || t.Config == nil) {
+	isReadable := t.Config != nil
+	canCompare := wasReadable && isReadable
+	if c.Action == Update && !canCompare {
+		// Unknown configs make the plan stale only if the plan changes a config of this topic.
 		if len(c.Config) > 0 {
 			s.report(subject, "readable configs", "unreadable ones")
 		}
@@ -145,14 +156,15 @@ func (s *staleCheck) checkConfigs(subject string, c *Change, t *state.Topic) {
 		key, now := ConfigKey(c.Topic, name), Override(t, name)
 		old := SetOrAbsent(ValueIn(before, name))
 		planned := old
-		if k := c.Changed(name); k != nil {
-			_, planned = k.Step().Own()
+		if change := c.Changed(name); change != nil {
+			planned = SetOrAbsent(change.Step().After)
 		}
 		switch {
 		case key.Same(now, planned):
 			continue
-		case c.Action == Create && t.Config != nil: // Somebody else has created the topic, with other configs.
-			nowWords := key.ShowApart(now, planned)[0] // Rounding must not make it look like the planned value.
+		case c.Action == Create && isReadable: // Somebody else has created the topic, with other configs.
+			words := key.ShowApart(now, planned) // Rounding must not make the two values look equal.
+			nowWords := words[0]
 			s.report(subject+", "+name, "no topic", "a topic where it is "+nowWords)
 		case !key.Same(now, old):
 			words := key.ShowApart(old, now)
@@ -184,7 +196,7 @@ func (s *staleCheck) checkLogDirs() {
 		subject := fmt.Sprintf("%s on broker %d", m.TopicPartition, m.Broker)
 		partition := s.live.Partition(m.TopicPartition)
 		if partition == nil || !slices.Contains(partition.Replicas, m.Broker) {
-			s.compare(subject, strconv.Quote(m.From), "not on this broker")
+			s.report(subject, strconv.Quote(m.From), "not on this broker")
 		} else if path := partition.LogDirs.On(m.Broker); path != "" && path != m.To {
 			s.compare(subject, strconv.Quote(m.From), strconv.Quote(path))
 		}
@@ -205,7 +217,7 @@ func (s *staleCheck) checkBrokers() {
 		if now == nil {
 			hasReplicas := slices.ContainsFunc(s.live.Topics, func(t state.Topic) bool { return t.HasReplicasOn(b.ID) })
 			if !hasReplicas {
-				s.compare(subject, registeredIn(b.Rack), unregistered)
+				s.report(subject, registeredIn(b.Rack), unregistered)
 			}
 			continue
 		}
@@ -216,7 +228,7 @@ func (s *staleCheck) checkBrokers() {
 	}
 	for _, b := range s.live.Brokers {
 		if !planned[b.ID] {
-			s.compare(BrokerAddress(b.ID).Words(), unregistered, registeredIn(b.Rack))
+			s.report(BrokerAddress(b.ID).Words(), unregistered, registeredIn(b.Rack))
 		}
 	}
 }

@@ -47,8 +47,8 @@ type Step struct {
 	Config []StepConfig `json:"config,omitempty"`
 	// ACLs is set in grant and revoke steps.
 	ACLs []state.ACL `json:"acls,omitempty"`
-	// Partitions replaces Moves in create_topic and add_partitions steps if the cluster places the
-	// replicas itself. A create_topic step then also has ReplicationFactor.
+	// Partitions is the partition count. It is set in create_topic and add_partitions steps that let the cluster
+	// place the replicas. Such a step has no Moves. If it creates a topic, it also has ReplicationFactor.
 	Partitions        *BeforeAfter `json:"partitions,omitempty"`
 	ReplicationFactor int          `json:"replication_factor,omitempty"`
 
@@ -56,7 +56,7 @@ type Step struct {
 	//   - In create_topic and add_partitions steps, they are new, and Before is empty.
 	//   - In an elect_leaders step, their preferred leader is elected.
 	//   - In a reassign step, they move. If Before equals After, the step only waits for a running reassignment.
-	//   - In a demote step, After has the present replicas, with the new leader first. See Assignment.Interim.
+	//   - In a demote step, their replicas are only reordered, so that the new leader is first. See Assignment.Interim.
 	Moves    []Move `json:"moves,omitempty"`
 	Throttle int64  `json:"throttle_bytes_per_second,omitempty"`
 	// Bytes is how much the step copies, without partitions of unknown size.

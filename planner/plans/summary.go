@@ -92,9 +92,9 @@ func (s *Summary) count(e *Edit) {
 		s.TopicsCreate += oneIf(e.After == Present)
 		s.TopicsDelete += oneIf(e.After == Absent)
 	case FieldReplicationFactor:
-		// Nothing to add: the case FieldReplicas counts the replicas that a new factor adds or removes.
+		// The replicas that a new factor adds or removes are counted below, under FieldReplicas.
 	case FieldPartitions:
-		// Usually the case FieldReplicas counts each new partition. A hosted cluster places the replicas
+		// New partitions are usually counted below, under FieldReplicas. A hosted cluster places the replicas
 		// itself, so its topics have no such edits, and their new partitions are counted here.
 		if e.Change.Hosted {
 			s.PartitionsAdded += e.Change.Partitions.After - e.Change.Partitions.Before
@@ -119,7 +119,7 @@ func (s *Summary) count(e *Edit) {
 	case FieldValue:
 		s.ValuesChanged++
 	case FieldDrain, FieldDead, FieldBalance, FieldThrottle, FieldConsent, FieldAbsent:
-		// These fields name declarations. No edit has them.
+		// No edit has one of these fields.
 	}
 }
 
@@ -140,9 +140,9 @@ type Work struct {
 	Bytes int64
 }
 
-// Work returns the work of each address that causes an edit, or that causes a running reassignment
-// which the plan waits for. If a topic moves only because of a drain or the balance, the work
-// belongs to the broker or to BalanceAddress, and the topic has no entry.
+// Work groups the plan's work by the address that causes it. If a topic moves only because of a drain or the
+// balance, the work belongs to the broker or to BalanceAddress, and the topic has no entry. An address also gets
+// an entry if the plan waits for a running reassignment that the address has caused.
 func (p *Plan) Work() map[Address]*Work {
 	all := map[Address]*Work{}
 	ensureEntry := func(a Address) *Work {

@@ -8,13 +8,16 @@ import (
 	"ballast/state"
 )
 
-// A request is what a plan was asked for: its targets, the changes of a merge, or the whole configuration. The
-// request is met once the cluster shows all edits of the plan, and each Unmet entry is Temporary or Exempt. Apply,
-// merges and drift all judge by that rule.
+// This file describes the requested changes that a plan does not make. A plan's request is its targets, the changes
+// of a merge, or the whole configuration.
+//
+// Apply, merges and drift count a request as met if both of these hold:
+//   - The cluster shows every change that the plan makes.
+//   - Unmet.Fails is false for every requested change that the plan does not make.
 
 // Unmet is a requested change that the cluster lacks, and that no remaining step of the plan makes.
 type Unmet struct {
-	// Key has only an address if the entry is about a whole block or team.
+	// Key says what is unmet. For a whole block or team, only Key.Address is set.
 	Key
 	State UnmetState `json:"state"`
 	// Reason is a sentence without a full stop.
@@ -26,7 +29,7 @@ type Unmet struct {
 // UnmetState says why a part of a request is not met.
 type UnmetState string
 
-// These are the states. Only Plan.Remainder returns the last two.
+// These are the states. Only Plan.Remainder returns Conflict and Unverified.
 const (
 	// Blocked means that somebody must change the files or the cluster.
 	Blocked UnmetState = "blocked"
@@ -47,8 +50,9 @@ func (u Unmet) Fails() bool { return u.State != Temporary && u.State != Exempt }
 
 // String returns a sentence without a full stop, such as `broker 4: it still has replicas of "orders"`.
 func (u Unmet) String() string {
-	// Some entries also name what differs, as in `topic "orders": retention.ms` or `topic "orders": partitions`.
-	if Fields[u.Field].isNamedByItem || u.Field == FieldPartitions {
+	// Name the config or the partition count as well: `topic "orders": retention.ms`, `topic "orders": partitions`.
+	namesWhatDiffers := Fields[u.Field].isNamedByItem || u.Field == FieldPartitions
+	if namesWhatDiffers {
 		return u.Key.Words() + ": " + u.Reason
 	}
 	return u.Address.Words() + ": " + u.Reason

@@ -11,7 +11,8 @@ import (
 const (
 	// Unread means that a part of the cluster could not be read, whether or not a declaration depends
 	// on it.
-	Unread            = "unread"
+	Unread = "unread"
+	// JournalUnreadable means that the journal could not be read.
 	JournalUnreadable = "journal_unreadable"
 
 	// Each of the following codes means that a declaration could not be compared with the cluster.

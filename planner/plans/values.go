@@ -110,7 +110,8 @@ func ValueWords(e state.Entity, name string, value *string) string {
 // Words returns the values before and after one of the change's edits, as a person would say them.
 // It rounds them, unless they would then look the same.
 func (c *ValueChange) Words(v *ValueEdit) (before, after string) {
-	words := ValueKey(c.Entity, v.Name).ShowApart(v.Own())
+	oldValue, newValue := v.Own()
+	words := ValueKey(c.Entity, v.Name).ShowApart(oldValue, newValue)
 	return words[0], words[1]
 }
 
@@ -139,8 +140,8 @@ func ValueIn(values map[string]string, key string) *string {
 	return nil
 }
 
-// Conflict describes the first of the entity's live values that is neither as before the change nor
-// as after it. Somebody else has changed such a value. It returns "" if there is none.
+// Conflict describes the first value that somebody else has changed: its live value differs from both Before and
+// After. Conflict returns "" if there is none.
 func (c *ValueChange) Conflict(live map[string]string) string {
 	for _, v := range c.Values {
 		now := SetOrAbsent(ValueIn(live, v.Name))
@@ -255,11 +256,11 @@ func (o *stepBuilder) addValues(changes []ValueChange) {
 // stepsBefore returns the ids of the steps that come before the change of the defaults. A needed step must succeed.
 // An awaited step must end, but can fail. See addValues.
 func (c *ValueChange) stepsBefore(steps []Step) (needed, awaited []int) {
-	hasNewDefault := func(k StepConfig) bool { return c.InheritedAs(k.Name) != nil }
+	overridesChangedDefault := func(topicConfig StepConfig) bool { return c.InheritedAs(topicConfig.Name) != nil }
 	for i := range steps {
 		s := &steps[i]
 		switch {
-		case s.Kind == SetConfig && slices.ContainsFunc(s.Config, hasNewDefault):
+		case s.Kind == SetConfig && slices.ContainsFunc(s.Config, overridesChangedDefault):
 			needed = append(needed, s.ID)
 		case s.Kind == SetConfig, s.Kind == DeleteTopic:
 			awaited = append(awaited, s.ID)

@@ -18,8 +18,8 @@ type link struct {
 	flows float64
 }
 
-// ShareBandwidth sets the rate of each flow. The two lists have the bytes per second that each broker can
-// receive and send.
+// ShareBandwidth sets the rate of each flow. in and out have the bytes per second that each broker can
+// receive and send. Flow.To is an index into in, and Flow.From is an index into out.
 //
 // A broker's rate is divided equally among its flows. A flow cannot use its whole part if its other
 // end is slower. The next pass divides what is left among the other flows. A few passes come close
@@ -65,6 +65,7 @@ func (n *network) share(flows []*Flow, in, out []float64) {
 // bandwidth at both ends.
 func (n *network) shareUnused() {
 	const negligible = 1 // byte per second
+	// Keep only the claims that can still grow. The new list reuses the memory of the old one.
 	claims := n.claims[:0]
 	for _, c := range n.claims {
 		if c.sender.unused > negligible && c.receiver.unused > negligible {

@@ -4,8 +4,9 @@
 //
 //	urgency.go    what comes first; read it first
 //	schedule.go   the limits that moves must fit
+//	deadline.go   whether a move ends before the deadline
 //	handover.go   which leaders move before their partition is copied
 //	bandwidth.go  how copies share the rates of their brokers
 //	rates.go      how fast Kafka copies under a throttle
-//	simulate.go   a whole run in simulated time
+//	simulate.go   a whole run in simulated time (also simulate_waiting.go)
 package schedule

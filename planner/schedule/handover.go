@@ -42,10 +42,10 @@ func Handovers(moves []*Move, successors func(move int) []int32, brokers int, l 
 	secondsWithout := max(t.minSeconds(l.Rate), l.ElectionSeconds(len(leaving)))
 	mostReceived := slices.Max(t.received)
 	sendLimit := senderShare * float64(mostReceived)
-	// A bottleneck keeps handing over leaders even after it falls below sendLimit. The reason is that leader changes
-	// are limited per interval. A move that still removes its leader would wait for the elections of the other moves,
-	// and could be left for the end.
+	// isBottleneck is computed only once, so a bottleneck hands over as many leaders as it can. A move without a
+	// handover would have to wait for its turn to change the leader, and could be left for the end of the run.
 	isBottleneck := lists.Map(t.sent, func(bytes int64) bool { return float64(bytes) > sendLimit })
+	// The largest moves come first.
 	slices.SortStableFunc(leaving, func(a, b int) int { return cmp.Compare(moves[b].Bytes, moves[a].Bytes) })
 	for _, i := range leaving {
 		if !isBottleneck[moves[i].Source] {
@@ -67,8 +67,9 @@ func Handovers(moves []*Move, successors func(move int) []int32, brokers int, l 
 }
 
 // handOver shifts a move's bytes in t.sent from the leader to the successor with the least to send, and returns that
-// successor. It changes nothing and returns None if the successor would only become the new bottleneck.
-func (t traffic) handOver(m *Move, successors []int32, mostReceived int64) int32 {
+// successor. It changes nothing and returns None if the successor would then send at least as much as
+// the leader does now, and also more than any broker receives.
+func (t *traffic) handOver(m *Move, successors []int32, mostReceived int64) int32 {
 	bytes := m.size() * int64(len(m.To))
 	if bytes == 0 || len(successors) == 0 {
 		return None

@@ -4,7 +4,6 @@ import (
 	"math"
 	"slices"
 	"sort"
-	"time"
 
 	"ballast/internal/lists"
 	"ballast/planner/logdirs"
@@ -76,16 +75,15 @@ type Window struct {
 	Limits
 	// LeaderChanges is how many leaders can still change in the present interval.
 	LeaderChanges int
-	// Seconds is the time left until the deadline by which a new copy must end, or 0 if there is no
+	// SecondsLeft is the time until the deadline by which a new copy must end, or 0 if there is no
 	// deadline.
-	Seconds float64
+	SecondsLeft float64
 	// PollSeconds is the length of a round: the time until moves are chosen again.
 	PollSeconds float64
 	// Rates has the bytes per second at which each broker copies now. If it is nil, all copy at Rate.
 	Rates []int64
-	// SingleCopyRates limits some brokers to one large copy at a time. It has the bytes per second at
-	// which each such broker copies, and 0 for all other brokers. The next copy can start once the
-	// broker's remaining bytes take at most one round.
+	// SingleCopyRates is above 0 for each broker that is limited to one large copy at a time. The value is the
+	// broker's bytes per second. It tells when the running copy will end within one round, so that the next can start.
 	SingleCopyRates []int64
 	// ReceiveRates and SendRates have the bytes per second that each broker was measured to reach, or 0 if
 	// that is unknown. They decide whether a copy ends before the deadline. Both can be nil.
@@ -93,8 +91,8 @@ type Window struct {
 
 	// These have the copies that each broker receives and sends.
 	in, out []transfers
-	// partitions counts the moves in flight.
-	partitions int
+	// movesInFlight counts the moves in the whole cluster.
+	movesInFlight int
 	// candidates is the memory for the result of withFreeSlots.
 	candidates []int
 }
@@ -137,6 +135,10 @@ func (t *transfers) add(peer int32, m *Move, isSmall bool) {
 
 func (t *transfers) reserveFor(m *Move) { t.reservedFor = max(t.reservedFor, m.Urgency()) }
 
+// isExtraSlotFree reports whether the emergency m can have the broker's extra slot. Each emergency in flight reserves
+// its brokers. So the slot is free if the broker is reserved only for moves that are less urgent than m.
+func (t *transfers) isExtraSlotFree(m *Move) bool { return t.reservedFor < m.Urgency() }
+
 func (t *transfers) clear() {
 	// Skipping the brokers with nothing to forget saves time in a simulation.
 	if len(t.peers) > 0 || t.reservedFor != Routine {
@@ -163,7 +165,7 @@ func NewWindow(l Limits, brokers int) *Window {
 // reset forgets all moves in flight. It reuses the memory, since a simulation has many rounds.
 func (w *Window) reset() {
 	w.LeaderChanges = math.MaxInt
-	w.partitions = 0
+	w.movesInFlight = 0
 	for b := range w.in {
 		w.in[b].clear()
 		w.out[b].clear()
@@ -172,7 +174,7 @@ func (w *Window) reset() {
 
 // Add counts a move that is in flight.
 func (w *Window) Add(m *Move) {
-	w.partitions++
+	w.movesInFlight++
 	if m.NewLeader {
 		w.LeaderChanges--
 	}
@@ -188,18 +190,18 @@ func (w *Window) Add(m *Move) {
 // Start chooses the moves that start now, counts them as in flight, and returns their indexes.
 // Pass the waiting moves that have disk space, in the order of [Compare].
 //
-// A move that must wait for its turn keeps less urgent large copies off its brokers. Otherwise such copies could keep
-// either its sender or its receiver busy for the whole run.
+// A move that must wait for its turn keeps less urgent large copies off its brokers. Otherwise the move might never
+// find its sender and its receivers free at the same time.
 func (w *Window) Start(waiting []*Move) (chosen []int) {
 	for first := 0; first < len(waiting); {
-		alike := mostUrgent(waiting[first:])
-		started := w.startAlike(alike)
+		group := mostUrgent(waiting[first:])
+		started := w.startGroup(group)
 		for _, i := range started {
 			chosen = append(chosen, first+i)
 		}
-		first += len(alike)
+		first += len(group)
 		if lessUrgentFollow := first < len(waiting); lessUrgentFollow {
-			w.reserveBrokers(alike, started)
+			w.reserveBrokers(group, started)
 		}
 	}
 	return chosen
@@ -229,55 +231,69 @@ func (w *Window) reserveBrokers(moves []*Move, started []int) {
 	}
 }
 
-// startAlike is Start for moves of the same urgency.
+// startGroup is Start for a group of moves of the same urgency.
 //
 // It first serves the brokers that receive nothing. A broker then gets only as many large copies
 // as keep it busy. More copies would only share the same rate, and would occupy senders that other
 // brokers are waiting for.
-func (w *Window) startAlike(waiting []*Move) (chosen []int) {
+func (w *Window) startGroup(waiting []*Move) (chosen []int) {
 	candidates := w.withFreeSlots(waiting)
 	isEmergency := waiting[0].Urgency().IsEmergency()
-	// canTakeMore is isUnderused with a cache, because isUnderused is slow. A busy broker is checked again only after
-	// one of its senders has started another copy.
-	isKnownBusy := make([]bool, len(w.in))
-	canTakeMore := func(b int32) bool {
-		if isKnownBusy[b] {
-			return false
-		}
-		if w.isUnderused(b) {
-			return true
-		}
-		isKnownBusy[b] = true
-		return false
-	}
-	const alreadyStarted = -1
-	// The first pass starts copies to idle brokers, and the second to underused ones.
-	passes := []func(int32) bool{w.isIdle, canTakeMore}
-	for _, needsCopy := range passes {
-		for at, i := range candidates {
-			isFull := w.partitions >= w.Partitions
-			if isFull && !isEmergency {
-				return chosen
+	usage := usageCache{window: w, isKnownBusy: make([]bool, len(w.in))}
+	hasStarted := make([]bool, len(candidates))
+	// runPass starts the candidates that can start. needsWork says which receivers should get another large copy.
+	runPass := func(needsWork func(b int32) bool) {
+		for c, index := range candidates {
+			if w.isFull() && !isEmergency {
+				return
 			}
-			if i == alreadyStarted {
+			m := waiting[index]
+			if hasStarted[c] || !w.wantsToStart(m, needsWork) || !w.fits(m) {
 				continue
 			}
-			m := waiting[i]
-			// A large copy is worth starting only if one of its receivers needs more work.
-			isUseful := len(m.To) == 0 || slices.ContainsFunc(m.To, needsCopy) || w.isSmall(m)
-			getsUsualSlot := isUseful && !isFull
-			getsSlot := getsUsualSlot || (isEmergency && w.getsExtraSlot(m))
-			if getsSlot && w.fits(m) {
-				w.Add(m)
-				candidates[at] = alreadyStarted
-				chosen = append(chosen, i)
-				for _, b := range w.receiversOf(m.Source) {
-					isKnownBusy[b] = false // Each receiver now gets less from this sender, and may be underused again.
-				}
-			}
+			w.Add(m)
+			hasStarted[c] = true
+			chosen = append(chosen, index)
+			usage.forgetReceiversOf(m.Source)
 		}
 	}
+	runPass(w.isIdle)
+	runPass(usage.isUnderused)
 	return chosen
+}
+
+// isFull reports whether the cluster has as many moves in flight as Limits.Partitions allows.
+func (w *Window) isFull() bool { return w.movesInFlight >= w.Limits.Partitions }
+
+// wantsToStart reports whether a move should start now, provided that it fits. A large copy is useful only if one of
+// its receivers needs work. An emergency that gets the extra slot needs neither that nor room in the window.
+func (w *Window) wantsToStart(m *Move, needsWork func(b int32) bool) bool {
+	isUseful := len(m.To) == 0 || slices.ContainsFunc(m.To, needsWork) || w.isSmall(m)
+	if isUseful && !w.isFull() {
+		return true
+	}
+	return m.Urgency().IsEmergency() && w.getsExtraSlot(m)
+}
+
+// usageCache remembers which brokers are busy, because Window.isUnderused is slow.
+type usageCache struct {
+	window      *Window
+	isKnownBusy []bool
+}
+
+func (c *usageCache) isUnderused(b int32) bool {
+	if !c.isKnownBusy[b] {
+		c.isKnownBusy[b] = !c.window.isUnderused(b)
+	}
+	return !c.isKnownBusy[b]
+}
+
+// forgetReceiversOf must be called when a sender starts another copy. Each of its receivers then gets less from it,
+// and may be underused again.
+func (c *usageCache) forgetReceiversOf(sender int32) {
+	for _, b := range c.window.receiversOf(sender) {
+		c.isKnownBusy[b] = false
+	}
 }
 
 // withFreeSlots returns the indexes of the waiting moves, except for the large moves that PerBroker rules out. The
@@ -299,7 +315,7 @@ func (w *Window) mayBeSmall(m *Move) bool { return m.Bytes <= w.bytesPerRound(m.
 
 // hasFreeSlots reports whether PerBroker allows another large copy on the sender and on all receivers of a move.
 func (w *Window) hasFreeSlots(m *Move) bool {
-	slots := max(w.PerBroker, 1)
+	slots := max(w.Limits.PerBroker, 1)
 	for _, b := range m.To {
 		if w.in[b].largeCopies >= slots {
 			return false
@@ -328,11 +344,10 @@ func (w *Window) bytesPerRound(b int32) int64 { return int64(w.rate(b) * w.round
 
 // getsExtraSlot reports whether an emergency can take the extra slot of all its receivers. Each broker has one
 // such slot beyond its limits, so that an emergency need not wait for hours behind a less urgent copy.
+// fitsBrokerLimits has the matching exception from the limits of a broker.
 func (w *Window) getsExtraSlot(m *Move) bool {
-	// No field records who has the slot. But an emergency raises reservedFor when it starts. So the slot counts as
-	// taken if the broker is reserved for a move that is at least as urgent as m.
-	isTaken := func(b int32) bool { return w.in[b].reservedFor >= m.Urgency() }
-	return len(m.To) > 0 && !slices.ContainsFunc(m.To, isTaken)
+	isFree := func(b int32) bool { return w.in[b].isExtraSlotFree(m) }
+	return len(m.To) > 0 && lists.All(m.To, isFree)
 }
 
 // fits reports whether the limits of leader changes, brokers and time allow a move now.
@@ -388,7 +403,7 @@ func (w *Window) fitsBrokerLimits(m *Move) bool {
 			return false
 		}
 		addedBytes := int64(copies) * m.size()
-		return t.largeCopies+copies <= w.PerBroker && t.bytes+addedBytes <= w.Bytes
+		return t.largeCopies+copies <= w.Limits.PerBroker && t.bytes+addedBytes <= w.Limits.Bytes
 	}
 	for _, b := range m.To {
 		if !canTake(b, &w.in[b], 1) {
@@ -404,84 +419,6 @@ func (w *Window) waitsForSingleCopy(b int32, t *transfers) bool {
 		return false
 	}
 	return float64(t.bytes) > float64(w.SingleCopyRates[b])*w.roundSeconds()
-}
-
-// endsInTime reports whether the brokers of a move can finish both the move and their copies in flight
-// before the deadline. An emergency does not wait for the copies in flight, but shares the rate with them.
-func (w *Window) endsInTime(m *Move) bool { return w.Seconds <= 0 || w.EndsWithin(m, w.Seconds) }
-
-// EndsWithin is like endsInTime, for a deadline that is the given number of seconds away.
-func (w *Window) EndsWithin(m *Move, seconds float64) bool {
-	isLate := func(t *transfers, copies int, rate float64) bool {
-		others := t.bytes
-		if m.Urgency().IsEmergency() {
-			// All copies get the same rate. So until this copy ends, each other copy transfers at most m.size() bytes.
-			others = min(others, int64(len(t.peers))*m.size())
-		}
-		own := int64(copies) * m.size()
-		return float64(others+own)/rate > seconds
-	}
-	if m.Source != None && isLate(&w.out[m.Source], len(m.To), w.expectedRate(w.SendRates, m.Source)) {
-		return false
-	}
-	receivesLate := func(b int32) bool { return isLate(&w.in[b], 1, w.expectedRate(w.ReceiveRates, b)) }
-	return !slices.ContainsFunc(m.To, receivesLate)
-}
-
-// MeasuredAfter is how long a broker must have copied before its measured rate is reliable. A throttle lets bytes
-// through in bursts, and a run starts slowly.
-const MeasuredAfter = 30 * time.Second
-
-// UncertainBytes returns the size of an uncertain copy, and 0 for any other move. A copy is uncertain if its receiver's
-// rate is not measured yet, and a slow link would make it miss the deadline. Repairs and emergencies are never
-// uncertain, so they keep their order.
-//
-// Start uncertain copies after the others, the smallest first. If the links turn out to be slow, little is then still
-// running at the deadline.
-func (w *Window) UncertainBytes(m *Move) int64 {
-	// The links may be this many times slower than the throttle.
-	const slowdown = 10
-	hasDeadline := w.Seconds > 0
-	if !hasDeadline || len(m.To) == 0 {
-		return 0
-	}
-	if isRepairOrEmergency := m.Urgency() >= LacksRedundancy; isRepairOrEmergency {
-		return 0
-	}
-	if isMeasured := w.ReceiveRates != nil && w.ReceiveRates[m.To[0]] > 0; isMeasured {
-		return 0
-	}
-	seconds := float64(m.size()) / w.rate(m.To[0])
-	endsInTimeIfSlow := seconds <= w.Seconds/slowdown
-	endsBeforeMeasurement := seconds <= MeasuredAfter.Seconds()
-	if endsInTimeIfSlow || endsBeforeMeasurement {
-		return 0
-	}
-	return m.size()
-}
-
-// awaitsMeasurement reports whether a move has UncertainBytes, and one of its brokers already has a large copy that
-// will soon give a measured rate. Idle brokers do not wait, since rates can differ between brokers.
-func (w *Window) awaitsMeasurement(m *Move) bool {
-	if w.UncertainBytes(m) == 0 {
-		return false
-	}
-	isReceiving := func(b int32) bool { return w.in[b].largeCopies > 0 }
-	isSending := m.Source != None && w.out[m.Source].largeCopies > 0
-	return isSending || slices.ContainsFunc(m.To, isReceiving)
-}
-
-// expectedRate returns the lower of the throttle and a broker's measured rate, in bytes per second. It is
-// infinite if there is neither.
-func (w *Window) expectedRate(measured []int64, b int32) float64 {
-	rate := math.Inf(1)
-	if w.Rate > 0 {
-		rate = deliveredRate(w.Rate)
-	}
-	if measured != nil && measured[b] > 0 {
-		rate = min(rate, float64(measured[b]))
-	}
-	return rate
 }
 
 // isIdle reports whether a broker receives nothing.

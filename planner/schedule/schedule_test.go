@@ -155,7 +155,7 @@ func TestAnExistingThrottleSlowsCopies(t *testing.T) {
 func TestADeadlineCountsTheCopiesInFlight(t *testing.T) {
 	for seconds, want := range map[float64]int{22: 0, 44: 1, 45: 2} {
 		w := NewWindow(limits, 3)
-		w.Seconds = seconds
+		w.SecondsLeft = seconds
 		if got := len(w.Start([]*Move{copyOf(gb, 0, 1), copyOf(gb, 0, 2)})); got != want {
 			t.Errorf("with %g s left, %d moves start, want %d", seconds, got, want)
 		}

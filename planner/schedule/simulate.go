@@ -1,7 +1,6 @@
 package schedule
 
 import (
-	"cmp"
 	"math"
 	"slices"
 
@@ -11,6 +10,8 @@ import (
 
 // This file runs the moves of a plan in simulated time, with the same Window that apply uses. The
 // planner learns from it how long the plan takes, and how full the disks get.
+//
+// The simulation runs in rounds. A round starts the moves that fit, and then lets time pass until more may fit.
 
 // Broker has the throttles of a broker at the start of a simulation.
 type Broker struct {
@@ -37,28 +38,25 @@ type Simulation struct {
 func Simulate(moves []*Move, l Limits, brokers []Broker) Simulation {
 	s := newSimulator(moves, l, brokers)
 	if len(moves) > maxExactMoves {
-		used := lists.Filter(s.queues, func(queue []int) bool { return len(queue) > 0 })
-		s.lookahead = max(minLookahead, candidatesPerRound/len(used))
+		s.waiting.limitLookahead()
 		s.slack = min(max(minSlack, slackPerMove*float64(len(moves))), maxSlack)
 	}
 	return s.run()
 }
 
 func (s *simulator) run() Simulation {
-	for _, queue := range s.queues {
-		s.considerEnds(queue)
-	}
-	for waiting := len(s.moves); waiting > 0 || len(s.active) > 0; {
+	s.waiting.findFirstCandidates()
+	for unstarted := len(s.moves); unstarted > 0 || len(s.active) > 0; {
 		started := s.startMoves()
-		waiting -= started
+		unstarted -= started
 		allHaveEnded := len(s.active) == 0 // A move that copies nothing ends as soon as it starts.
-		if started > 0 && (s.hasUntriedMoves || allHaveEnded) {
+		if started > 0 && (s.waiting.mayHaveMoreThatFit || allHaveEnded) {
 			continue // Try to start more moves before any time passes.
 		}
 		switch {
 		case len(s.active) > 0:
 			s.advance()
-		case s.leaderChanges > 0: // Nothing runs, so wait until leaders can change again.
+		case s.leaderChanges > 0: // The limit on leader changes may hold moves back, so wait for the next interval.
 			s.Seconds = s.intervalEnd
 		default:
 			return s.Simulation // The limits allow no move at all.
@@ -67,48 +65,33 @@ func (s *simulator) run() Simulation {
 	return s.Simulation
 }
 
+// maxExactMoves is the most moves that are simulated exactly, which takes quadratic time. Larger plans take two
+// shortcuts: simulator.slack and waitingMoves.lookahead.
+const maxExactMoves = 2000
+
+// simulator.slack is 6 % up to 20,000 moves, and rises to 15 % at 50,000. The rise adds about 2 % to the estimate,
+// and halves the time to compute it.
 const (
-	// maxExactMoves is the most moves that are simulated exactly, which takes quadratic time.
-	maxExactMoves = 2000
-	// With more moves, a round considers only the front of each queue. It divides candidatesPerRound among the
-	// queues that are not empty, but considers at least minLookahead moves of each.
-	candidatesPerRound = 100
-	minLookahead       = 5
-	// These set simulator.slack for plans with more than maxExactMoves. The slack is 6 % up to 20,000 moves, and rises
-	// to 15 % at 50,000. The rise adds about 2 % to the estimate, and halves the time to compute it.
-	minSlack, maxSlack, slackPerMove = 0.06, 0.15, 3e-6
-	// smallestConsidered is how many moves at the back of each queue are considered.
-	smallestConsidered = 2
+	minSlack     = 0.06
+	maxSlack     = 0.15
+	slackPerMove = 3e-6
 )
 
 // simulator is the state of a running simulation.
 type simulator struct {
 	Simulation
-	moves  []*Move
-	window *Window
-	disks  *logdirs.Ledger
-	// queues has the indexes of the waiting moves. A move is in the queue of its first receiver. Moves
-	// without a receiver share the last queue.
-	queues [][]int
-	stages []stage
+	moves   []*Move
+	waiting *waitingMoves
+	window  *Window
+	disks   *logdirs.Ledger
 
 	active []*activeMove
 	// flows and network are the working memory of shareBandwidth.
 	flows   []*Flow
 	network network
-	// lookahead is how many moves at the front of each queue are considered.
-	lookahead int
-	// hasUntriedMoves means that the last round started all moves at one end of a queue. Moves from the middle have
-	// taken their place, and may fit too.
-	hasUntriedMoves bool
 	// slack saves rounds, by letting copies that end at nearly the same time end in one round. With a slack of 0.06,
 	// a copy that takes 100 seconds can end after up to 106 seconds, but never early.
 	slack float64
-
-	// candidates has the moves that are considered in this round, and indexes has their positions in
-	// s.moves.
-	candidates []*Move
-	indexes    []int
 
 	// The following lists have one entry per broker.
 	// These are the bytes per second that the broker can receive and send.
@@ -122,16 +105,6 @@ type simulator struct {
 	leaderChanges int
 	intervalEnd   float64
 }
-
-// stage says how far a move has come.
-type stage int8
-
-const (
-	inQueue    stage = iota // The move is too far from the ends of its queue to be considered.
-	lacksSpace              // The move becomes a candidate once it has disk space.
-	isCandidate
-	isStarted
-)
 
 // activeMove is a move in flight. Its To has only the brokers whose copy has not ended.
 type activeMove struct {
@@ -152,14 +125,14 @@ type activeCopy struct {
 
 func newSimulator(moves []*Move, l Limits, brokers []Broker) *simulator {
 	n := len(brokers)
+	disks := logdirs.NewLedger(lists.Map(moves, func(m *Move) *logdirs.Move { return m.Disks }), l.Headroom)
+	waiting := newWaitingMoves(moves, n, disks)
 	s := &simulator{
 		Simulation:    Simulation{PeakBytes: make([]int64, n), PeakReplicas: make([]int, n)},
-		moves:         make([]*Move, len(moves)),
-		queues:        make([][]int, n+1),
-		stages:        make([]stage, len(moves)),
+		moves:         waiting.moves,
+		waiting:       waiting,
 		window:        NewWindow(l, n),
-		disks:         logdirs.NewLedger(lists.Map(moves, func(m *Move) *logdirs.Move { return m.Disks }), l.Headroom),
-		lookahead:     len(moves),
+		disks:         disks,
 		in:            make([]float64, n),
 		out:           make([]float64, n),
 		addedBytes:    make([]int64, n),
@@ -170,74 +143,21 @@ func newSimulator(moves []*Move, l Limits, brokers []Broker) *simulator {
 		s.in[b] = deliveredRate(lowerThrottle(l.Rate, broker.In))
 		s.out[b] = deliveredRate(lowerThrottle(l.Rate, broker.Out))
 	}
-	for i, m := range moves {
-		*s.queueOf(m) = append(*s.queueOf(m), i)
-	}
-	for _, queue := range s.queues {
-		// The moves that get disk space first must be at the front, or they would never be considered.
-		byDiskTurn := func(a, b int) int { return cmp.Compare(moves[a].diskTurn(), moves[b].diskTurn()) }
-		slices.SortStableFunc(queue, byDiskTurn)
-		s.compactInMemory(moves, queue)
-	}
 	return s
-}
-
-// noWait is the diskTurn of a move that does not wait for disk space.
-const noWait = 0
-
-// diskTurn returns the place of a move among those that wait for disk space, or noWait.
-//
-// A move off a filling disk never waits in a simulation. Such moves are few and small, and apply lets them go first.
-func (m *Move) diskTurn() int {
-	if m.Disks == nil || m.Urgency() == DiskFills {
-		return noWait
-	}
-	return m.Disks.Turn
-}
-
-func (s *simulator) queueOf(m *Move) *[]int {
-	if len(m.To) == 0 {
-		return &s.queues[len(s.queues)-1]
-	}
-	return &s.queues[m.To[0]]
-}
-
-// compactInMemory copies the moves of a queue into s.moves so that they are next to each other in
-// memory. Each round reads the front of all queues, and would otherwise spend most of its time on
-// cache misses.
-func (s *simulator) compactInMemory(moves []*Move, queue []int) {
-	compact := make([]Move, len(queue))
-	receivers := make([]int32, 0, 2*len(queue))
-	for at, i := range queue {
-		compact[at] = *moves[i]
-		first := len(receivers)
-		receivers = append(receivers, moves[i].To...)
-		compact[at].To = receivers[first:]
-		s.moves[i] = &compact[at]
-	}
 }
 
 // startMoves starts the moves that fit now, and returns their number.
 func (s *simulator) startMoves() int {
 	s.refreshWindow()
-	chosen := s.window.Start(s.candidates)
+	chosen := s.window.Start(s.waiting.candidates)
 	if len(chosen) == 0 {
 		return 0
 	}
 	s.Requests++
-	started := lists.Map(chosen, func(at int) int { return s.indexes[at] })
-	// Remove the started moves from the candidates. Blank them first, since deleting one would shift the others.
-	const blank = -1
-	for _, at := range chosen {
-		s.stages[s.indexes[at]] = isStarted
-		s.indexes[at], s.candidates[at] = blank, nil
-	}
-	s.indexes = slices.DeleteFunc(s.indexes, func(i int) bool { return i == blank })
-	s.candidates = slices.DeleteFunc(s.candidates, func(m *Move) bool { return m == nil })
-	s.hasUntriedMoves = false
+	started := s.waiting.takeCandidates(chosen)
 	for _, i := range started {
 		s.start(i)
-		s.dequeueStarted(s.queueOf(s.moves[i]))
+		s.waiting.advanceQueueOf(i)
 	}
 	return len(started)
 }
@@ -255,70 +175,6 @@ func (s *simulator) refreshWindow() {
 	}
 	changesLeft := w.Leaders - s.leaderChanges
 	w.LeaderChanges = changesLeft
-}
-
-// ends returns the parts of a queue that are considered in a round. The front has the next moves. The back
-// has the smallest, which can start out of turn.
-func (s *simulator) ends(queue []int) (front, back []int) {
-	frontEnd := min(s.lookahead, len(queue))
-	backStart := max(frontEnd, len(queue)-smallestConsidered)
-	return queue[:frontEnd], queue[backStart:]
-}
-
-// considerEnds makes the moves at the ends of a queue candidates, or lets them wait for disk space.
-func (s *simulator) considerEnds(queue []int) {
-	front, back := s.ends(queue)
-	for _, end := range [][]int{front, back} {
-		for _, i := range end {
-			if s.stages[i] != inQueue {
-				continue // The move was considered before.
-			}
-			if s.disks.HasSpace(i) || s.moves[i].diskTurn() == noWait {
-				s.addCandidate(i)
-			} else {
-				s.stages[i] = lacksSpace
-			}
-		}
-	}
-}
-
-// addCandidate adds a move to the candidates, in the order of [Compare]. The move stays there until it starts.
-func (s *simulator) addCandidate(i int) {
-	s.stages[i] = isCandidate
-	at, _ := slices.BinarySearch(s.indexes, i) // s.moves is in the order of Compare, so the indexes give that order.
-	s.indexes = slices.Insert(s.indexes, at, i)
-	s.candidates = slices.Insert(s.candidates, at, s.moves[i])
-}
-
-// dequeueStarted removes started moves from a queue, and considers the next ones. It shifts only the ends of the
-// queue, since the rest can be long.
-func (s *simulator) dequeueStarted(queue *[]int) {
-	front, back := s.ends(*queue)
-	hasMiddle := len(*queue) > len(front)+len(back)
-	startedInFront := s.shiftWaitingRight(front)
-	startedInBack := s.shiftWaitingLeft(back)
-	// With _ for a started move, [a _ b ... _ y] has become [_ a b ... y _]. Cut off the free slots at both ends.
-	*queue = (*queue)[startedInFront : len(*queue)-startedInBack]
-
-	isEndUsedUp := startedInFront == len(front) || startedInBack == len(back)
-	if hasMiddle && isEndUsedUp {
-		s.hasUntriedMoves = true
-	}
-	s.considerEnds(*queue)
-}
-
-// shiftWaitingLeft shifts the waiting moves to the start of a part of a queue, in place and in order. It returns the
-// number of slots that the started moves leave free.
-func (s *simulator) shiftWaitingLeft(part []int) (freed int) {
-	waiting := slices.DeleteFunc(part, func(i int) bool { return s.stages[i] == isStarted })
-	return len(part) - len(waiting)
-}
-
-// shiftWaitingRight is like shiftWaitingLeft, but shifts the waiting moves to the end of the part.
-func (s *simulator) shiftWaitingRight(part []int) (freed int) {
-	freed = s.shiftWaitingLeft(part)
-	copy(part[freed:], part)
-	return freed
 }
 
 // start puts a move in flight. The move ends at once if it has nothing to copy.
@@ -425,8 +281,6 @@ func (s *simulator) finish(m *activeMove) {
 	}
 	// The freed disk space can let waiting moves start.
 	for _, i := range s.disks.End(m.index) {
-		if s.stages[i] == lacksSpace {
-			s.addCandidate(i)
-		}
+		s.waiting.noteSpaceFor(i)
 	}
 }

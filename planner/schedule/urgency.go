@@ -71,8 +71,11 @@ type Rank struct {
 	first, second int64
 }
 
-// Rank returns the move's place in the order of [Compare]. In an emergency, or if another change waits, small moves
-// come first, since they help soonest. Otherwise large moves come first, so that no long copy is left for the end.
+// Rank returns the move's place in the order of [Compare]. Among moves of the same urgency, these come first:
+//   - RefusesWrites and Awaited: small moves, since they help soonest
+//   - DiskFills: moves for the disk that fills soonest, and then small moves
+//   - LacksRedundancy: partitions with the fewest online replicas, and then large moves
+//   - Routine: large moves, so that no long copy is left for the end
 func (m *Move) Rank() Rank {
 	switch urgency := m.Urgency(); urgency {
 	case RefusesWrites, Awaited:
@@ -89,7 +92,7 @@ func (m *Move) Rank() Rank {
 // Compare returns a negative number if a move of rank r starts before a move of the other rank.
 func (r Rank) Compare(other Rank) int {
 	return cmp.Or(
-		cmp.Compare(other.urgency, r.urgency),
+		cmp.Compare(other.urgency, r.urgency), // The higher urgency comes first.
 		cmp.Compare(r.first, other.first),
 		cmp.Compare(r.second, other.second),
 	)

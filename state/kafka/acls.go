@@ -94,11 +94,13 @@ func withNames(acls, named []state.ACL) []state.ACL {
 	for i := range named {
 		named[i].Principal = strings.Replace(named[i].Principal, "UserV2:", "User:", 1)
 	}
-	// Apache Kafka takes the filter literally, and returns any ACL whose principal is "UserV2:*". The loop above has
-	// renamed that principal to "User:*", which means all users. Drop these ACLs, since nobody has granted them.
+	// On Apache Kafka, "UserV2:*" is an ordinary principal. Its ACLs must not turn into ACLs for "User:*", all users.
 	named = slices.DeleteFunc(state.SortedACLs(named), func(acl state.ACL) bool { return acl.Principal == state.AnyUser })
+
+	// An ACL that is in both lists needs no replacement.
 	newNames := state.ACLsWithout(named, acls)
 	numbered := lists.Filter(state.ACLsWithout(acls, named), isNumbered)
+
 	countByRule := func(list []state.ACL) map[state.ACL]int {
 		counts := map[state.ACL]int{}
 		for _, acl := range list {
@@ -109,7 +111,8 @@ func withNames(acls, named []state.ACL) []state.ACL {
 	nameCount, numberCount := countByRule(newNames), countByRule(numbered)
 	hasNameForEachNumber := func(acl state.ACL) bool { return nameCount[rule(acl)] >= numberCount[rule(acl)] }
 	replaced := lists.Filter(numbered, hasNameForEachNumber)
-	return state.SortedACLs(state.ACLsWithout(acls, replaced), newNames)
+	kept := state.ACLsWithout(acls, replaced)
+	return state.SortedACLs(kept, newNames)
 }
 
 // describeACLsOf reads the ACLs of one principal, or all ACLs if principal is nil.

@@ -23,11 +23,14 @@ type AddressError struct {
 	Snapshot *state.Snapshot
 }
 
+// isMisrouted reports whether addresses lead to the wrong brokers. Only such an error has no Snapshot.
+func (e *AddressError) isMisrouted() bool { return e.Snapshot == nil }
+
 // Error returns a summary, one line for each of the first six brokers, and advice.
 func (e *AddressError) Error() string {
 	const shownBrokers = 6
 	summary := "no broker answers at its advertised address"
-	if isMisrouted := e.Snapshot == nil; isMisrouted {
+	if e.isMisrouted() {
 		summary = "advertised addresses lead to the wrong broker"
 	}
 	reasons := lists.Map(e.Failures, func(u state.Unread) string { return u.Reason })
@@ -41,7 +44,7 @@ func (c *Client) checkAddresses(ctx context.Context, s *state.Snapshot) error {
 	failures := make([]state.Unread, len(live)) // A broker without a failure keeps the zero value.
 	inParallel(len(live), func(i int) {
 		name := fmt.Sprint(live[i].ID)
-		// Each broker is asked for its own log dirs. The outcome shows whether the broker's address works.
+		// Only the broker itself can report its log dirs. So the snapshot's read of them has tested the address.
 		failures[i], _ = s.FindUnread(state.PartLogDirs, name)
 		if err := c.checkIdentity(ctx, s, live, &live[i]); err != nil {
 			failures[i] = state.NewUnread(state.PartLogDirs, name, err)
@@ -61,7 +64,7 @@ func (c *Client) checkAddresses(ctx context.Context, s *state.Snapshot) error {
 //
 // Before Kafka 4.4, only DescribeConfigs reveals which broker answers: a broker refuses to describe any broker but
 // itself. So if b's address has refused to describe b, checkIdentity asks it to describe the other brokers. If it
-// describes broker 2, the address leads to broker 2. This needs the right DescribeConfigs on the cluster.
+// describes broker 2, the address leads to broker 2. This needs the DescribeConfigs permission on the cluster.
 func (c *Client) checkIdentity(ctx context.Context, s *state.Snapshot, live []state.Broker, b *state.Broker) error {
 	unread, isUnread := s.FindUnread(state.PartBrokerConfig, fmt.Sprint(b.ID))
 	if !isUnread {

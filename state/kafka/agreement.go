@@ -46,6 +46,7 @@ func (c *Client) agreedTopics(ctx context.Context, moves []state.OngoingReassign
 			return s, nil
 		}
 		if took := time.Since(began); took > agreementTimeout {
+			// "it" in the reason is the broker in Name.
 			reason := fmt.Sprintf("for %.0f s it and another broker have shown different metadata of %s: one of them is behind",
 				took.Seconds(), place)
 			s.Unread = append(s.Unread, state.Unread{
@@ -64,7 +65,7 @@ func (c *Client) agreedTopics(ctx context.Context, moves []state.OngoingReassign
 
 // topicsFromTwo reads all topics from two brokers at once, and from a third if one fails or is much
 // slower. It returns the first answer, the broker that gave it, and the second answer, which is nil
-// if only one broker answers. Unlike MetadataFromTwo, it does not cancel a slow request, since
+// if only one broker answers. While it asks a third broker, it keeps the slow request open, since
 // reading all topics of a large cluster can take a long time.
 func (c *Client) topicsFromTwo(
 	ctx context.Context,
@@ -104,7 +105,7 @@ func (c *Client) topicsFromTwo(
 			pending--
 			switch {
 			case first == nil && state.CauseOf(a.err) == state.CauseTimeout:
-				// No broker has answered within a read's timeout. Give up instead of waiting that long again.
+				// This request has timed out, and no other has succeeded. Give up instead of waiting that long again.
 				return nil, 0, nil, a.err
 			case a.err != nil:
 				askNext()
@@ -116,9 +117,8 @@ func (c *Client) topicsFromTwo(
 				return first, from, a.snapshot, nil
 			}
 		case <-tooSlow:
-			// The second answer is late. Ask a third broker at the first tick, and stop waiting at the next.
-			hasAskedThird := pending > 1 // The requests to the second and the third broker are both open.
-			if hasAskedThird || len(unasked) == 0 {
+			// The second answer is late. Ask one more broker, unless two requests are already open.
+			if pending > 1 || len(unasked) == 0 {
 				return first, from, nil, nil // Do without a second answer.
 			}
 			askNext()

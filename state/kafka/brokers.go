@@ -46,7 +46,7 @@ func (d *directory) update(m *kmsg.MetadataResponse) {
 		b := d.byID[id]
 		hasNewAddress := b != nil && b.Address != addressOf(listed)
 		isBack := b != nil && !slices.Contains(d.live, b)
-		// b remembers a failure from the time when the broker was down. Replace b, or new requests would fail at once.
+		// If b still remembers a failure from the broker's downtime, new requests through b would fail at once.
 		hasOldFailure := isBack && b.Health() == connection.Failing
 		if hasNewAddress || hasOldFailure {
 			b.Close()
@@ -107,8 +107,9 @@ func (d *directory) rankedAlive() []*connection.Broker {
 	return slices.DeleteFunc(d.ranked(), func(b *connection.Broker) bool { return b == d.bootstrap })
 }
 
-// checkOutage finds out whether a slow broker is the only one that hangs. It probes one other broker, and counts the
-// hanging brokers a second later. If there are several, it probes all brokers, so that their timeouts run in parallel.
+// checkOutage probes all brokers in the background if several hang, so that their timeouts run in parallel.
+// A broker counts as hanging only while a connection to it is being opened. So if the slow broker hangs, checkOutage
+// first probes one other broker, and counts the hanging brokers a second later.
 func (d *directory) checkOutage(slow *connection.Broker) {
 	if !slow.Hangs() {
 		return

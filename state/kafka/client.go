@@ -134,7 +134,8 @@ func findCluster(
 	for range candidates {
 		a := <-answers
 		if a.err == nil {
-			return candidates[a.index], a.metadata, nil
+			found = candidates[a.index]
+			return found, a.metadata, nil
 		}
 		if mismatch, ok := errors.AsType[*OtherClusterError](a.err); ok {
 			other = mismatch
@@ -176,9 +177,8 @@ func (c *Client) supports(key int16) bool {
 	return ok
 }
 
-// capsMinISR returns the value for state.Snapshot.MinISRCapped. Brokers report neither their
-// release, nor whether they cap the min ISR at the number of replicas. However, the cap came with
-// Kafka 3.7, and so did version 10 of Produce (KIP-951).
+// capsMinISR reports whether the brokers cap the min ISR at the number of replicas (see state.Snapshot.MinISRCapped).
+// No request tells that. But the cap came with Kafka 3.7, and so did version 10 of Produce (KIP-951).
 func (c *Client) capsMinISR() bool { return c.versions[kmsg.Produce.Int16()].MaxVersion >= 10 }
 
 // dialResponsive returns a dial function for kafka-go. That function fails at once if the broker is

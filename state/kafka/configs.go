@@ -18,15 +18,16 @@ import (
 const configBatchSize = 250
 
 // Configs reads the effective configs of each resource: the named keys, or all keys if keys is nil.
-// It leaves out the configs that Kafka marks as sensitive. It returns the configs and an error for
-// each resource, and a separate error if a whole request has failed. A failed request for one broker's
-// own configs sets only the error of that resource.
+// It leaves out the configs that Kafka marks as sensitive.
+//
+// values and errs have one item per resource. requestErr is set if a whole request has failed. The exception is a
+// request for one broker's own configs: its failure appears only in errs.
 func (c *Client) Configs(
 	ctx context.Context, resources []state.ConfigResource, keys []string,
-) ([]map[string]state.ConfigValue, []error, error) {
+) (values []map[string]state.ConfigValue, errs []error, requestErr error) {
 	batches := configBatches(resources)
-	values := make([]map[string]state.ConfigValue, len(resources))
-	errs := make([]error, len(resources))
+	values = make([]map[string]state.ConfigValue, len(resources))
+	errs = make([]error, len(resources))
 	requestErrs := make([]error, len(batches))
 	inParallel(len(batches), func(batch int) {
 		indexes := batches[batch]
@@ -149,7 +150,7 @@ func valuesOf(list []kmsg.DescribeConfigsResponseResourceConfig) map[string]stat
 	for i := range list {
 		if v := list[i].Value; v != nil {
 			value := state.ConfigValue{Value: unique.Make(*v).Value(), Source: sourceOf(&list[i])}
-			// A read-only value cannot be changed or deleted, so it does not count as an override of the topic.
+			// A hosted cluster can set a read-only value on a topic. Nobody can remove it, so it is not an override.
 			if value.Source == state.SourceTopic && list[i].ReadOnly {
 				value.Source, value.Fixed = state.SourceStatic, true
 			}

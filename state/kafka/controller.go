@@ -22,8 +22,9 @@ import (
 // controller still lists the moves, but every request for a topic's configs hangs.
 
 // LimitWaitForController sets how long reads wait for the controller before they fail with state.ErrNoController.
-// Within that time they try again, so that a restart or a failover is no error. The default limit is 0. A read then
-// waits for an answer as long as any other read does, and tries again only for a few seconds.
+// Within that time they try again, so that a restart or a failover is no error.
+//
+// With the default limit of 0, reads have their usual timeout. Only readFromController's brief retries remain.
 func (c *Client) LimitWaitForController(limit time.Duration) { c.controllerLimit.Store(int64(limit)) }
 
 // CheckController returns state.ErrNoController if the cluster has no working controller. It tests that by listing
@@ -93,8 +94,10 @@ func (c *Client) awaitController(ctx context.Context, read func(context.Context)
 	lacksController := isAny(err, failoverErrors) || state.CauseOf(err) == state.CauseTimeout
 	callerGaveUp := ctx.Err() != nil
 	if lacksController && !callerGaveUp {
-		// The limit may have cut the last attempt short. So prefer the previous error, which can name a dead controller.
-		return noController(cmp.Or(previousErr, err))
+		if previousErr != nil { // The last error may be only a timeout. The previous error can name a dead controller.
+			return noController(previousErr)
+		}
+		return noController(err)
 	}
 	return err
 }
@@ -135,10 +138,10 @@ func (c *Client) awaitControllerOrFailFast(ctx context.Context, read func(contex
 func (c *Client) usesZooKeeper() bool { return c.supports(kmsg.LeaderAndISR.Int16()) }
 
 // checkZooKeeper returns state.ErrNoController if the cluster runs with ZooKeeper, and ZooKeeper does not answer the
-// controller. Otherwise it returns nil. It needs DescribeConfigs on one of the first few of the given topics.
+// controller. Otherwise it returns nil. It needs the DescribeConfigs permission on one of the first few topics.
 //
 // Each request that waits for ZooKeeper blocks one of the broker's few I/O threads, even after the client has given up.
-// So a probe that hangs is never repeated. Later calls wait for the probe that is still running.
+// So only one probe runs at a time. The probe outlives the call that starts it, and later calls wait for its result.
 func (c *Client) checkZooKeeper(ctx context.Context, topics []state.Topic) error {
 	const probedTopics = 5
 	if !c.usesZooKeeper() || len(topics) == 0 {
@@ -149,16 +152,23 @@ func (c *Client) checkZooKeeper(ctx context.Context, topics []state.Topic) error
 	})
 	probe := func() (any, error) { return nil, c.probeZooKeeper(context.WithoutCancel(ctx), resources) }
 	return c.awaitControllerOrFailFast(ctx, func(ctx context.Context) error {
-		limit := time.Duration(c.controllerLimit.Load())
-		ctx, cancel := context.WithTimeout(ctx, cmp.Or(limit, c.readTimeout()))
-		defer cancel()
-		select {
-		case result := <-c.zooKeeperProbe.DoChan("", probe): // This joins the running probe, if there is one.
-			return result.Err
-		case <-ctx.Done():
-			return state.ErrNoController
-		}
+		return c.awaitProbe(ctx, probe)
 	})
+}
+
+// awaitProbe starts a probe of ZooKeeper, unless one is running, and waits for the result. It returns
+// state.ErrNoController if the result does not come in time.
+func (c *Client) awaitProbe(ctx context.Context, probe func() (any, error)) error {
+	const sharedKey = "" // Calls with the same key share one running probe.
+	limit := time.Duration(c.controllerLimit.Load())
+	ctx, cancel := context.WithTimeout(ctx, cmp.Or(limit, c.readTimeout()))
+	defer cancel()
+	select {
+	case result := <-c.zooKeeperProbe.DoChan(sharedKey, probe):
+		return result.Err
+	case <-ctx.Done():
+		return state.ErrNoController
+	}
 }
 
 // probeZooKeeper makes the controller read topic configs from ZooKeeper, and waits for its answer. It returns a

@@ -5,10 +5,10 @@
 // holds the journal's lock. All other requests are built with franz-go's package kmsg, and sent by
 // package connection.
 //
-// A read ends with an answer, a refusal or a *state.NoAnswerError. To add one, send it with a
-// requester of read.go, and check the error codes in its answer. If a snapshot can do without it,
-// add a state.Part, and record the error with state.NewUnread. Never base a decision on the text of
-// an error.
+// A read ends with an answer, a refusal or a *state.NoAnswerError. To add a new read, send its request
+// with a requester (see read.go), which chooses the broker and retries. Then check the error codes in
+// the answer. If a snapshot can do without the read, add a state.Part, and record the error with
+// state.NewUnread. Never base a decision on the text of an error.
 //
 // Reads are retried. A write is retried only if it is known to have changed nothing.
 //

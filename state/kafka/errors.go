@@ -48,6 +48,7 @@ func fromKafkaGo(err error) error {
 	if !errors.As(err, &code) {
 		return err
 	}
+	// If err reads "TEXT OF THE CODE: MESSAGE", keep only the message.
 	message := strings.TrimPrefix(err.Error(), code.Error())
 	message = strings.TrimPrefix(message, ": ")
 	return kafkaError(int16(code), &message)

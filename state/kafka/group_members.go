@@ -13,8 +13,10 @@ import (
 	"ballast/state"
 )
 
-// AddMembers sets Topic.Members for all topics of a snapshot. This also finds consumers that commit no offsets. A
-// classic group does not show its topics while it rebalances. Groups that cannot be read are listed in Unread.
+// AddMembers sets Topic.Members for all topics of a snapshot. Unlike committed offsets, the members reveal consumers
+// that never commit. AddMembers misses a classic group that is rebalancing, because such a group shows no topics.
+//
+// If some groups cannot be described, the first of them is added to Unread.
 // AddMembers returns an error only if ctx has ended.
 func (c *Client) AddMembers(ctx context.Context, s *state.Snapshot) error {
 	if s.IsUnread(state.PartGroups, state.PartGroupOffsets) {

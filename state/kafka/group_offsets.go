@@ -37,13 +37,14 @@ func (c *Client) committedOffsets(
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
 	committed := map[state.TopicPartition]map[string]int64{}
+	var firstFailure []state.Unread
 	var mu sync.Mutex
-	// add stores one group's offsets in committed. It records the first group that fails in unread.
+	// add stores one group's offsets in committed, or its error in firstFailure.
 	add := func(group string, offsets groupOffsets) {
 		mu.Lock()
 		defer mu.Unlock()
-		if offsets.err != nil && unread == nil {
-			unread = []state.Unread{state.NewUnread(state.PartGroupOffsets, group, offsets.err)}
+		if offsets.err != nil && firstFailure == nil {
+			firstFailure = []state.Unread{state.NewUnread(state.PartGroupOffsets, group, offsets.err)}
 			stop() // One unread group makes the other answers useless.
 		}
 		for tp, offset := range offsets.committed {
@@ -56,8 +57,8 @@ func (c *Client) committedOffsets(
 	batches := c.groupBatches(lists.Map(groups, func(g state.GroupListing) string { return g.Name }))
 	inParallel(len(batches), func(i int) { c.readGroupBatch(ctx, batches[i], add) })
 	c.readShareGroups(ctx, s, shareGroups, add)
-	if len(unread) > 0 {
-		return nil, unread
+	if firstFailure != nil {
+		return nil, firstFailure
 	}
 	return committed, nil
 }
@@ -105,7 +106,7 @@ func (c *Client) readGroupBatch(ctx context.Context, groups []string, add func(g
 			if _, isMentioned := answers[first]; !isMentioned {
 				return errGroupNotMentioned
 			}
-			return answers[first].err
+			return answers[first].err // The loop below handles the errors of the other groups.
 		})
 		if err != nil {
 			add(first, groupOffsets{err: err})
@@ -169,7 +170,7 @@ func decodeGroupOffsets(g *kmsg.OffsetFetchResponseGroup) groupOffsets {
 	out := groupOffsets{committed: map[state.TopicPartition]int64{}, err: kafkaError(g.ErrorCode, nil)}
 	for _, t := range g.Topics {
 		for _, p := range t.Partitions {
-			if isOffsetUnknown(p.ErrorCode) {
+			if isOffsetUnreadable(p.ErrorCode) {
 				return groupOffsets{err: kafkaError(p.ErrorCode, nil)}
 			}
 			if p.ErrorCode == 0 && p.Offset >= 0 {
@@ -180,9 +181,9 @@ func decodeGroupOffsets(g *kmsg.OffsetFetchResponseGroup) groupOffsets {
 	return out
 }
 
-// isOffsetUnknown reports whether a partition's error code means that its offset could not be read.
+// isOffsetUnreadable reports whether a partition's error code means that its offset could not be read.
 // "Unknown topic" does not count: the topic was deleted, so it is known to have no offsets.
-func isOffsetUnknown(code int16) bool {
+func isOffsetUnreadable(code int16) bool {
 	isDeleted := code == kerr.UnknownTopicOrPartition.Code || code == kerr.UnknownTopicID.Code
 	return code != 0 && !isDeleted
 }
@@ -204,7 +205,7 @@ func (c *Client) shareGroupOffsets(ctx context.Context, group string) (out group
 		for _, t := range answer.Topics {
 			topics = append(topics, t.Topic)
 			for _, p := range t.Partitions {
-				if isOffsetUnknown(p.ErrorCode) {
+				if isOffsetUnreadable(p.ErrorCode) {
 					return kafkaError(p.ErrorCode, p.ErrorMessage)
 				}
 				if p.ErrorCode == 0 && p.StartOffset >= 0 {

@@ -97,7 +97,8 @@ func (c *Client) describeGroup(ctx context.Context, from requester, listing stat
 		return describeShareGroup(ctx, from, listing)
 	case state.StreamsGroup:
 		return describeStreamsGroup(ctx, from, listing)
-	case state.ClassicGroup: // It is read below, like a group of unknown type.
+	case state.ClassicGroup:
+		// A classic group is read after this switch, like a group of unknown type.
 	}
 	group, err := readClassicGroup(ctx, from, listing.Name)
 	if err == nil {
@@ -220,6 +221,7 @@ func (c *Client) mayHaveGroups(ctx context.Context) bool {
 	if !topicIsMissing {
 		return true
 	}
+	// The metadata shows no such topic. Confirm that with the list of groups, which needs no coordinator.
 	list, unread, err := c.ListGroups(ctx)
 	isListIncomplete := err != nil || len(unread) > 0
 	return isListIncomplete || len(list) > 0

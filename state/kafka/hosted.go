@@ -82,7 +82,10 @@ func inferMoves(s *state.Snapshot) {
 }
 
 // ReassignmentDenial finds out whether the cluster denies reassignments regardless of the client's
-// rights. If so, denial is the cluster's refusal. If the check itself fails, err says why.
+// rights. At most one result is set:
+//   - denial is the cluster's refusal, if the cluster does deny them.
+//   - err says why the check itself has failed.
+//
 // Kafka cannot validate a reassignment without starting it, so ReassignmentDenial
 // sends an empty request, which changes nothing.
 func (c *Client) ReassignmentDenial(ctx context.Context) (denial, err error) {
@@ -101,10 +104,11 @@ func (c *Client) ReassignmentDenial(ctx context.Context) (denial, err error) {
 	}
 	// The cluster says that a right is missing. Find out whether that is true.
 	allowed, err := c.clusterOperations(ctx)
-	switch {
-	case err != nil && !state.CauseOf(err).IsDenial():
+	if err != nil && !state.CauseOf(err).IsDenial() {
 		return nil, err
-	case allowed != nil && allowed.has(state.OpAlter):
+	}
+	knowsRights := allowed != nil // The cluster can refuse or omit the list of rights.
+	if knowsRights && allowed.has(state.OpAlter) {
 		// Apache Kafka needs only this right. The client has it, so this cluster denies reassignments regardless.
 		return failure, nil
 	}

@@ -19,10 +19,10 @@ import (
 // with the topic's name. A holder that dies loses the lock when its session expires.
 //
 // A consumer group does not fence producers, so a holder that was paused can still write after it
-// has lost the lock. To make such late messages harmless, each holder writes in a new epoch, whose
-// number is higher than any that an earlier holder can use. The first record of an epoch names the
-// record that it follows. Readers start at the last record of the highest epoch and follow this
-// chain backwards, which leaves out late messages. See startEpoch.
+// has lost the lock. Epochs make such late messages harmless (see startEpoch):
+//   - Each holder writes in a new epoch. Its number is higher than any that an earlier holder can use.
+//   - The first record of an epoch names the record that it follows, so the records form a chain.
+//   - Readers follow the chain backwards from the last record of the highest epoch. Late messages are not in it.
 //
 // A checkpoint is a record that starts a new chain. After writing one, the holder deletes all
 // earlier messages with tombstones. Kafka can take weeks to compact them away, so each message also
@@ -43,9 +43,9 @@ type Log struct {
 	siteOf func(rack string) string
 	hosted bool
 
-	// contents holds the messages that were read or written so far. topicID is the id of the topic
-	// that they are from, or "" if that is unknown.
-	topicID  string
+	// topicID is the id of the topic that contents is from, or "" if that is unknown.
+	topicID string
+	// contents holds the messages that were read or written so far.
 	contents logContents
 
 	// lock is nil while this Log does not hold the lock.
@@ -54,7 +54,7 @@ type Log struct {
 	queued *groupLock
 	// memberID is the id that this Log had in the group when the lock was last confirmed.
 	memberID string
-	// generation is the generation that the group had at that time.
+	// generation is the group's generation when Held last confirmed the lock. startEpoch numbers epochs with it.
 	generation int64
 	// expectedEpoch is the highest epoch number that this Log expects in the topic. Lock sets it to the highest number
 	// found there, and startEpoch raises it. A higher number in the topic means that another holder has written.
@@ -175,7 +175,8 @@ func (l *Log) lockWith(ctx context.Context, c claim) error {
 	return nil
 }
 
-// prepareLockAcrossFailover repeats prepareLock while a failover may be the reason why it fails.
+// prepareLockAcrossFailover repeats prepareLock while a failover may be the reason why it fails. The returned error
+// is about the topic. An error from reading the holder is in holderReading.err.
 func (l *Log) prepareLockAcrossFailover(ctx context.Context, c claim) (holderReading, error) {
 	holder, topicErr := l.prepareLock(ctx)
 	began := time.Now()
@@ -215,7 +216,7 @@ func (l *Log) Held(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	// startEpoch adds l.generation to the highest epoch number. It must add at least 1 to get a new number.
+	// A new epoch's number is the highest number so far plus l.generation, so l.generation must be at least 1.
 	l.generation = int64(max(generation.ID, 1))
 	if generation.MemberID == l.memberID {
 		return nil
@@ -226,7 +227,7 @@ func (l *Log) Held(ctx context.Context) error {
 		return err
 	}
 	if l.contents.highestEpoch > l.expectedEpoch {
-		l.lock.markLost(errUsedByAnother)
+		l.lock.markLost(errUsedByAnother) // knownLoss returns this error below.
 	}
 	l.memberID = generation.MemberID
 	// Another run's message can still be in transit, even if the topic shows none. That message's epoch would win

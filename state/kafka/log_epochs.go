@@ -94,7 +94,7 @@ func (c *logContents) add(m message) {
 func (c *logContents) hasApplied(m message) bool {
 	id, _ := parseKey(m.key)
 	found, exists := c.messages[id]
-	if isTombstone := m.value == nil; isTombstone {
+	if m.value == nil {
 		return !exists
 	}
 	return exists && bytes.Equal(found.value, m.value)
@@ -119,8 +119,8 @@ func (c *logContents) isFenced(own epochID) bool {
 	return false
 }
 
-// latest returns the last record of the highest epoch, and the texts of its chain, from the
-// checkpoint up to that record. It considers only valid records.
+// latest returns the last valid record of the highest epoch. It also returns the text of each record in that record's
+// chain, starting with the checkpoint. The text of a record is the values of its messages, joined.
 func (c *logContents) latest() (last recordID, texts [][]byte) {
 	valid := c.validRecords()
 	firstOffset := c.firstOffsets()
@@ -161,9 +161,10 @@ func (c *logContents) validRecords() map[recordID]validRecord {
 		if id.index != 0 {
 			continue // Each record is handled once, at its first message.
 		}
-		// A message names the epoch of the previous record only if that differs from its own epoch.
-		previousEpoch := cmp.Or(c.messages[id].follows, id.epoch)
-		previous := recordID{epoch: previousEpoch, seq: id.seq - 1}
+		previous := recordID{epoch: id.epoch, seq: id.seq - 1}
+		if earlierEpoch := c.messages[id].follows; earlierEpoch != (epochID{}) {
+			previous.epoch = earlierEpoch // The record is the first of its epoch, and continues an earlier epoch's chain.
+		}
 		_, followsValid := valid[previous]
 		isCheckpoint := id.seq == 1
 		isInChain := isCheckpoint || followsValid

@@ -20,8 +20,9 @@ import (
 // fetch returns the messages of the journal's topic from an offset on. It retries while a failover may still give the
 // topic a leader that answers, for up to twice the client's timeout.
 //
-// Pass kafka.LastOffset to learn only the topic's bounds, HighWatermark and LogStartOffset. LogStartOffset is left
-// at 0 if l.contents already reaches the end of the topic.
+// Pass kafka.LastOffset to learn only the topic's bounds. The response then has:
+//   - only HighWatermark, if l.contents already reaches the end of the topic
+//   - HighWatermark and LogStartOffset otherwise
 func (l *Log) fetch(ctx context.Context, offset int64) (*kafka.FetchResponse, error) {
 	for began := time.Now(); ; {
 		leader, err := l.leader(ctx)
@@ -53,16 +54,16 @@ func (l *Log) fetch(ctx context.Context, offset int64) (*kafka.FetchResponse, er
 	}
 }
 
-// isPermanent reports whether an error will persist even if the caller waits for a failover. Kafka
-// replaces a dead leader within nine seconds. It never replaces a leader that only this machine
-// cannot reach, for example because of a firewall.
+// isPermanent reports whether an error will persist even if the caller waits for a failover.
+// For example, Kafka never replaces a leader that a firewall hides only from this machine.
 func (l *Log) isPermanent(err error) bool {
 	noAnswer, ok := errors.AsType[*state.NoAnswerError](err)
 	if !ok {
 		return errors.Is(err, state.ErrClosedOnRequest)
 	}
 	b := l.client.brokers.withID(noAnswer.Broker)
-	// If the broker has only just begun to fail, it may have died, and Kafka may be about to replace it.
+	// A broker that has just begun to fail may have died. By default, Kafka replaces a dead leader within nine
+	// seconds, which is less than SilenceTimeout.
 	mayFailOver := b != nil && b.Health() == connection.Failing && b.FailingFor() < connection.SilenceTimeout
 	return !mayFailOver
 }

@@ -23,8 +23,8 @@ import (
 // assignors could move the partition to a member that has just joined.
 type groupLock struct {
 	topic string
-	// holder describes this member's run, whether or not it has the lock yet.
-	holder []byte
+	// description describes this member's run.
+	description []byte
 	// preempts is true for a member that stays in the group until it gets the lock. See Log.Preempt.
 	preempts bool
 	group    *kafka.ConsumerGroup
@@ -128,9 +128,9 @@ func (l *Log) prepareLock(ctx context.Context) (holderReading, error) {
 }
 
 // takeLock joins the group, and returns the lock and its member id. It returns a *LogHeldError if
-// another member has the partition. It does not join if a holder was seen, because joining causes
-// a rebalance that would disturb the holder. A member that preempts joins anyway, and stays in
-// l.queued.
+// another member has the partition. If a holder was seen:
+//   - An ordinary member does not join, because the rebalance would disturb the holder.
+//   - A member that preempts joins, and stays in the group despite the error. l.queued keeps it for the next call.
 func (l *Log) takeLock(ctx context.Context, c claim, seen holderReading) (*groupLock, string, error) {
 	if lock := l.queued; lock != nil { // An earlier call has already joined the group.
 		l.queued = nil
@@ -179,11 +179,11 @@ func (l *Log) joinLockGroup(c claim) (lock *groupLock, err error) {
 		heartbeat = l.opts.Session / 30
 	}
 	lock = &groupLock{
-		topic:    l.opts.Topic,
-		holder:   c.Holder,
-		preempts: c.Preempts,
-		changed:  make(chan struct{}),
-		done:     make(chan struct{}),
+		topic:       l.opts.Topic,
+		description: c.Holder,
+		preempts:    c.Preempts,
+		changed:     make(chan struct{}),
+		done:        make(chan struct{}),
 	}
 	dial := l.client.dialResponsive(answerTimeout(l.opts.Session))
 	lock.group, err = kafka.NewConsumerGroup(kafka.ConsumerGroupConfig{
@@ -213,10 +213,11 @@ func (l *Log) awaitAssignment(ctx context.Context, lock *groupLock) (*groupLock,
 		return lock, generation.MemberID, nil
 	}
 	if errors.Is(err, errHeldByAnother) {
-		if lock.knownLoss() != nil {
-			lock.release()
+		// A member that preempts has not lost the lock. It waits in the group until the holder leaves.
+		if isStillWaiting := lock.knownLoss() == nil; isStillWaiting {
+			l.queued = lock
 		} else {
-			l.queued = lock // This member preempts, and waits in the group until the holder leaves.
+			lock.release()
 		}
 		who, _, _ := l.Holder(ctx)
 		return nil, "", &LogHeldError{Topic: l.opts.Topic, Holder: who}
@@ -255,7 +256,8 @@ func (g *groupLock) watchGenerations() {
 			g.markLost(errExpired)
 		case lacksRight(err):
 			g.markLost(err)
-		case errors.Is(err, kerr.RebalanceInProgress): // The member stays in the group, and keeps its claim.
+		case errors.Is(err, kerr.RebalanceInProgress):
+			continue // The member stays in the group, and keeps its claim.
 		case err != nil: // kafka-go has left the group, and will join it again.
 			g.setGeneration(nil)
 		case len(gen.Assignments[g.topic]) == 0:
@@ -368,7 +370,8 @@ func (g *groupLock) ProtocolName() string { return "ballast-lock" }
 func (g *groupLock) UserData() ([]byte, error) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	return json.Marshal(claim{Holds: g.generation != nil && g.lost == nil, Holder: g.holder, Preempts: g.preempts})
+	holds := g.generation != nil && g.lost == nil
+	return json.Marshal(claim{Holds: holds, Holder: g.description, Preempts: g.preempts})
 }
 
 // AssignGroups gives the partition to the member that already holds the lock, or else to a member

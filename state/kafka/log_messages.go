@@ -18,6 +18,7 @@ import (
 
 // This file reads and writes the Kafka messages of the journal's topic. One record of the journal
 // consists of one or more messages; see log_records.go. A holder is a run that has the journal's lock.
+// The comment on Log explains epochs.
 
 // These limits are in bytes. By default, brokers accept batches of up to 1 MB.
 const (
@@ -38,8 +39,8 @@ type message struct {
 	// start is the offset from which a reader finds every message that is still needed. This field
 	// and the next are stored as headers.
 	start int64
-	// follows is the epoch of the previous record. It is the zero value if that is the message's
-	// own epoch.
+	// follows is the epoch of the previous record. If both records are in the same epoch, follows is
+	// the zero value.
 	follows epochID
 }
 
@@ -52,6 +53,7 @@ const (
 // catchUp reads the new messages of the topic into l.contents. The first call begins at the offset
 // in the last message's start header. It returns an error if the topic belongs to another program.
 func (l *Log) catchUp(ctx context.Context) error {
+	// If the topic has no new messages, fetch leaves bounds.LogStartOffset at 0.
 	bounds, err := l.fetch(ctx, kafka.LastOffset)
 	if err != nil {
 		return err
@@ -194,7 +196,7 @@ func isRetriable(err error) bool {
 // lock was lost meanwhile, since the next holder may not have read them.
 func (l *Log) write(ctx context.Context, messages []message) error {
 	if l.lock == nil {
-		return l.Held(ctx) // Its error says that the lock is not held.
+		return fmt.Errorf("the lock of topic %q is not held", l.opts.Topic)
 	}
 	err := l.writeAndConfirm(ctx, messages)
 	if err != nil {

@@ -16,12 +16,12 @@ func (l *Log) Preempt(ctx context.Context, holder []byte) error {
 }
 
 // OnPreempt calls stop once, from another goroutine, if another command calls Preempt before ctx ends. stop receives
-// the description that was passed to Preempt. Call OnPreempt after Lock. It sends requests only after a rebalance,
-// which every new member causes.
+// the description that was passed to Preempt. Call OnPreempt after Lock. It reads the lock's group only after a
+// rebalance. That is enough, because a preempting command joins the group, and so causes a rebalance.
 func (l *Log) OnPreempt(ctx context.Context, stop func(preemptor []byte)) {
 	go func(lock *groupLock) {
-		// Each rebalance assigns the lock to its holder again. The first assignment needs no check: if a preempting
-		// member had been in the group then, that member would have got the lock.
+		// Each rebalance assigns the lock to its holder again. Skip the first assignment, which gave this run the lock.
+		// No preemptor was in the group then, or the preemptor would have got the lock.
 		checkedAssignments := 1
 		for {
 			assignments, ok := lock.awaitNextAssignment(ctx, checkedAssignments)

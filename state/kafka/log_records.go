@@ -19,7 +19,7 @@ import (
 // Records returns the last checkpoint and the records after it, or none if the topic does not
 // exist. It fetches only the messages that it has not read before. It fails if the topic cannot be read.
 func (l *Log) Records(ctx context.Context) ([][]byte, error) {
-	l.last = recordID{}
+	l.last = recordID{} // The last record is unknown until the read succeeds.
 	s, err := l.client.topicsFrom(ctx, anyBroker, []string{l.opts.Topic})
 	if err != nil {
 		return nil, err
@@ -58,15 +58,16 @@ func (l *Log) Checkpoint(ctx context.Context, record []byte) error {
 	if err := l.writeRecord(ctx, recordID{}, record); err != nil {
 		return err
 	}
-	estimatedTombstones := len(l.contents.messages) // Each message gets one, except those of the checkpoint.
+	messagesBeforeDeletion := len(l.contents.messages) // This is about the number of tombstones.
 	// writeRecord confirmed the lock after the checkpoint had arrived. Every later holder therefore
 	// builds on the checkpoint, and the tombstones do no harm, however late they arrive.
 	if err := l.retry(func() error { return l.write(ctx, l.tombstones()) }); err != nil {
 		return err
 	}
 	l.start = l.contents.oldestOffset()
-	if isWorthRewriting(record, estimatedTombstones) {
-		// The second call has only the first copy to delete. That takes few tombstones, so there is no third call.
+	if isWorthRewriting(record, messagesBeforeDeletion) {
+		// Write the checkpoint again, so that readers can skip the tombstones. This recurses only once, because
+		// the journal now has only the few messages of one checkpoint.
 		return l.Checkpoint(ctx, record)
 	}
 	return nil
@@ -77,14 +78,17 @@ func (l *Log) Checkpoint(ctx context.Context, record []byte) error {
 // costs a request and the checkpoint's bytes. For example, a checkpoint of 128 KB is written again if more than about
 // 2,000 tombstones follow it.
 func isWorthRewriting(checkpoint []byte, tombstones int) bool {
-	const tombstonesPerRequest = maxItems
-	sizeInTombstones := len(checkpoint) / messageOverhead // A tombstone has only a key and headers.
-	return tombstones > tombstonesPerRequest+sizeInTombstones
+	// Both costs are counted in tombstones.
+	const tombstoneBytes = messageOverhead // A tombstone has only a key and headers.
+	const requestCost = maxItems
+	copyCost := len(checkpoint) / tombstoneBytes
+	return tombstones > requestCost+copyCost
 }
 
-// tombstones returns a tombstone for every message that is not part of the record l.last. Only the
-// final tombstone tells readers to start at that record. So if the write stops halfway, the next
-// holder still reads the older messages, and can delete them.
+// tombstones returns a tombstone for every message that is not part of the record l.last.
+//
+// Each message names the offset at which readers can start. The final tombstone names the offset of l.last, and the
+// others keep the old offset. So if the write stops halfway, the next holder still finds the messages left to delete.
 func (l *Log) tombstones() (list []message) {
 	lastRecordOffset := l.contents.end
 	for id, m := range l.contents.messages {
@@ -109,7 +113,7 @@ var errRejoined = errors.New("the lock was taken again")
 // new record is a checkpoint.
 func (l *Log) writeRecord(ctx context.Context, previous recordID, record []byte) error {
 	defer waits.Begin(ctx, "Kafka to write the journal to "+l.Name())()
-	l.last = recordID{}
+	l.last = recordID{} // The last record is unknown until the write succeeds.
 	return l.retry(func() error {
 		if !l.epochIsOpen {
 			if err := l.startEpoch(ctx, previous); err != nil {
@@ -120,8 +124,9 @@ func (l *Log) writeRecord(ctx context.Context, previous recordID, record []byte)
 		if err := l.write(ctx, l.split(id, previous.epoch, record)); err != nil {
 			return err
 		}
-		// l.write also confirms the lock. If it had to rejoin the lock's group for that, it has closed the epoch.
-		if !l.epochIsOpen {
+		// l.write confirms the lock, and closes the epoch if it has to rejoin the lock's group.
+		hasRejoined := !l.epochIsOpen
+		if hasRejoined {
 			return errRejoined
 		}
 		l.last = id
@@ -151,9 +156,10 @@ func (l *Log) retry(write func() error) error {
 // startEpoch starts a new epoch, whose first record will follow the given record.
 //
 // The epoch's number must be higher than any that an earlier holder has used, even in a message that is still in
-// transit. So it is the highest number in the topic plus the group's generation, which grows with each new holder.
-// For example, the topic shows epoch 10, and a holder in generation 3 starts epoch 13. Its message is delayed, so the
-// next holder also sees only epoch 10. But that holder is in generation 5, so it starts epoch 15, which wins.
+// transit. So the number is the highest one in the topic plus the group's generation, which grows with each new holder.
+// For example:
+//   - Holder A sees epoch 10 in generation 3, and starts epoch 13. Its message is delayed.
+//   - Holder B also sees epoch 10, but in generation 5. It starts epoch 15, which wins over 13.
 func (l *Log) startEpoch(ctx context.Context, previous recordID) error {
 	if err := l.catchUp(ctx); err != nil {
 		return err

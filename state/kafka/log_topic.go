@@ -109,8 +109,7 @@ func (c *Client) WhyNoGroups(ctx context.Context) string {
 }
 
 // chooseBrokers returns the replicas of a new topic. It spreads them over sites and racks, and
-// skips the brokers in l.avoid. With exactly two sites, each gets two replicas, so that the topic
-// stays writable if either site fails. It also returns the brokers that it skipped because they do not answer.
+// skips the brokers in l.avoid. It also returns the brokers that it skipped because they do not answer.
 func (l *Log) chooseBrokers(ctx context.Context, brokers []state.Broker) (replicas, unreachable []state.BrokerID) {
 	alive := lists.Filter(brokers, func(b state.Broker) bool { return b.Alive })
 	candidates := lists.Filter(alive, func(b state.Broker) bool { return !slices.Contains(l.avoid, b.ID) })
@@ -126,6 +125,7 @@ func (l *Log) chooseBrokers(ctx context.Context, brokers []state.Broker) (replic
 	}
 	wanted := logReplicas
 	if sites := len(lists.GroupBy(candidates, siteOf)); sites == 2 && !l.hosted {
+		// If each site has enough brokers for logMinISR replicas, the topic stays writable when one site fails.
 		wanted = sites * logMinISR
 	}
 	// The next replica goes to the site with the fewest replicas so far, and then to the rack with the fewest.
@@ -137,9 +137,9 @@ func (l *Log) chooseBrokers(ctx context.Context, brokers []state.Broker) (replic
 	for len(replicas) < wanted && len(candidates) > 0 {
 		b := slices.MinFunc(candidates, byReplicasNearby)
 		candidates = slices.DeleteFunc(candidates, func(other state.Broker) bool { return other.ID == b.ID })
-		// If all other candidates were unsuitable, the last one is taken anyway: the topic needs a replica.
-		isLastResort := len(replicas) == 0 && len(candidates) == 0
-		if !isLastResort {
+		// The topic needs at least one replica, so b can be skipped only if another broker is chosen or left to try.
+		canSkip := len(replicas) > 0 || len(candidates) > 0
+		if canSkip {
 			dirs, err := l.client.logDirsOf(ctx, b.ID)
 			if state.CauseOf(err).IsConnectionFailure() {
 				unreachable = append(unreachable, b.ID)
@@ -358,7 +358,8 @@ func (l *Log) readTopic(ctx context.Context, t *state.Topic) error {
 		// If no replica is offline, a leader can still appear, and catchUp waits for that.
 		return l.unavailable(fmt.Errorf("none of its replicas %v can lead it", t.Partitions[0].Replicas))
 	default:
-		if t.HasDifferentID(&state.Topic{ID: l.topicID}) {
+		areIDsKnown := t.ID != "" && l.topicID != ""
+		if areIDsKnown && t.ID != l.topicID {
 			l.contents = logContents{} // The topic was deleted and created again.
 		}
 		l.topicID = t.ID

@@ -14,7 +14,7 @@ import (
 )
 
 // LogDirs reads the log dirs and replica sizes of brokers, with an error per broker. It needs
-// Describe on the cluster. The last result is set only if ctx has ended.
+// Describe on the cluster. The third result is ctx.Err().
 func (c *Client) LogDirs(ctx context.Context, brokers []state.BrokerID) ([]state.BrokerLogDirs, []error, error) {
 	out := make([]state.BrokerLogDirs, len(brokers))
 	errs := make([]error, len(brokers))
@@ -50,9 +50,10 @@ func (c *Client) logDirsOf(
 ) (out state.BrokerLogDirs, err error) {
 	out.Broker = id
 	if !c.Supports(state.DescribeLogDirsAPI) {
-		// Check that the broker is running. Callers take UnsupportedVersion as proof of that, but the request below
-		// will fail with this error without being sent.
-		if _, err := c.metadata(ctx, id, []string{}); err != nil {
+		// The request below will fail with UnsupportedVersion without reaching the broker. Callers conclude from that
+		// error that the broker is running. So first check that the broker answers.
+		noTopics := []string{} // nil would ask for all topics.
+		if _, err := c.metadata(ctx, id, noTopics); err != nil {
 			return out, err
 		}
 	}
@@ -64,7 +65,7 @@ func (c *Client) logDirsOf(
 	if err == nil {
 		err = kafkaError(resp.ErrorCode, nil)
 	}
-	// Older brokers report a missing right as an empty list, without an error code.
+	// Older brokers report a missing permission as an empty list, without an error code.
 	if err == nil && len(resp.Dirs) == 0 {
 		err = kafkaError(kerr.ClusterAuthorizationFailed.Code, nil)
 	}

@@ -43,8 +43,9 @@ func (c *Client) RefreshMetadata(ctx context.Context, previous *state.Snapshot) 
 				known[t.Name] = t.Partitions
 			}
 		}
+		// rereadEnded and addMoves modify the partitions of moving topics in place, so those must not be shared.
 		for _, move := range moves {
-			delete(known, move.Topic) // addMoves will modify this topic's partitions, so they must not be shared.
+			delete(known, move.Topic)
 		}
 		return c.snapshotOf(m, known)
 	})
@@ -83,9 +84,10 @@ func (c *Client) withMoves(
 	updateEnded func(context.Context, *state.Snapshot, []state.OngoingReassignment),
 ) (_ *state.Snapshot, partErrs []error, _ error) {
 	// Topics and moves come from separate requests. Listing the moves before and after the topics shows which moves
-	// have ended in between.
+	// have ended in between. movesErr is always the result of the latest listing.
 	before, movesErr := c.movesIfOffered(ctx)
-	for backoff := 50 * time.Millisecond; ; backoff *= 2 {
+	const firstBackoff, lastBackoff = 50 * time.Millisecond, 1600 * time.Millisecond // The waits add up to 3.15 s.
+	for backoff := firstBackoff; ; backoff *= 2 {
 		taken := time.Now().UTC().Truncate(time.Second) // The read takes time, so more precision would mean nothing.
 		s, err := read(ctx, before)
 		if err != nil {
@@ -93,17 +95,11 @@ func (c *Client) withMoves(
 		}
 		s.TakenAt = taken
 		var after []state.OngoingReassignment
-		if state.CauseOf(movesErr) != state.CauseTimeout { // If listing the moves has timed out, do not try again.
-			after, movesErr = c.movesIfOffered(ctx)
-			// A controller that has lost ZooKeeper may still list moves, so its answer does not prove that it works.
-			if zooKeeperErr := c.checkZooKeeper(ctx, s.Topics); zooKeeperErr != nil {
-				movesErr = zooKeeperErr
-			}
-		}
+		after, movesErr = c.listMovesAgain(ctx, s.Topics, movesErr)
 		if movesErr != nil {
 			s.Unread = append(s.Unread, state.NewUnread(state.PartReassignments, "", movesErr))
 		}
-		if s.MovesUnknown() {
+		if s.MovesUnknown() { // The listing has failed, or the cluster does not offer it.
 			inferMoves(s)
 		}
 		// If listing the moves has failed, after can be empty, and every move would seem to have ended.
@@ -112,7 +108,7 @@ func (c *Client) withMoves(
 			updateEnded(ctx, s, ended)
 		}
 		consistent := addMoves(s, before, after)
-		lastAttempt := backoff > 2*time.Second
+		lastAttempt := backoff > lastBackoff
 		if consistent || lastAttempt {
 			deadErr := c.addDeadBrokers(ctx, s)
 			if deadErr != nil {
@@ -125,6 +121,22 @@ func (c *Client) withMoves(
 			return nil, nil, err
 		}
 	}
+}
+
+// listMovesAgain lists the moves in flight, and checks that the controller works. previousErr is the error of the
+// previous listing. If that was a timeout, listMovesAgain returns it and sends no request.
+func (c *Client) listMovesAgain(
+	ctx context.Context, topics []state.Topic, previousErr error,
+) ([]state.OngoingReassignment, error) {
+	if state.CauseOf(previousErr) == state.CauseTimeout {
+		return nil, previousErr
+	}
+	moves, err := c.movesIfOffered(ctx)
+	// A controller that has lost ZooKeeper may still list moves, so its answer does not prove that it works.
+	if zooKeeperErr := c.checkZooKeeper(ctx, topics); zooKeeperErr != nil {
+		return moves, zooKeeperErr
+	}
+	return moves, err
 }
 
 // rereadEnded reads only the topics of the given moves again, and updates the partitions that have reached their
@@ -156,6 +168,7 @@ func (c *Client) topicsFrom(ctx context.Context, id state.BrokerID, topics []str
 }
 
 // snapshotOf converts a Metadata response to a snapshot. It reuses a topic's known partitions if they are unchanged.
+// It removes the partitions from the response.
 func (c *Client) snapshotOf(m *kmsg.MetadataResponse, known map[string][]state.Partition) (*state.Snapshot, error) {
 	s := &state.Snapshot{ClusterID: orEmpty(m.ClusterID), MinISRCapped: new(c.capsMinISR())}
 	s.NotOffered.Requests = c.missingRequests()
@@ -267,6 +280,7 @@ func addTopic(s *state.Snapshot, t *kmsg.MetadataResponseTopic, known map[string
 }
 
 // showsSame reports whether an answer has exactly the known partitions, and none of them was moving.
+// It sorts the answer's ISRs and offline replicas in place.
 func showsSame(t *kmsg.MetadataResponseTopic, known []state.Partition) bool {
 	same := func(shown []int32, ids []state.BrokerID) bool {
 		return slices.EqualFunc(shown, ids, func(a int32, b state.BrokerID) bool { return state.BrokerID(a) == b })
@@ -346,18 +360,18 @@ func (c *Client) addDeadBrokers(ctx context.Context, s *state.Snapshot) error {
 
 // registeredBrokers returns the answer to DescribeCluster. It is empty after an error, and if the
 // brokers do not know that request.
-func (c *Client) registeredBrokers(ctx context.Context) (none kmsg.DescribeClusterResponse, _ error) {
+func (c *Client) registeredBrokers(ctx context.Context) (kmsg.DescribeClusterResponse, error) {
 	req := kmsg.NewPtrDescribeClusterRequest()
 	req.IncludeFencedBrokers = true
 	if !c.supports(req.Key()) {
-		return none, nil
+		return kmsg.DescribeClusterResponse{}, nil
 	}
 	resp, err := req.RequestWith(ctx, c.readFromAny())
 	if err == nil {
 		err = kafkaError(resp.ErrorCode, resp.ErrorMessage)
 	}
 	if err != nil {
-		return none, err
+		return kmsg.DescribeClusterResponse{}, err
 	}
 	return *resp, nil
 }

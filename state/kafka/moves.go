@@ -65,11 +65,24 @@ func (c *Client) movesIfOffered(ctx context.Context) ([]state.OngoingReassignmen
 // before and after the snapshot's metadata was read. The controller is ahead of
 // the brokers, so its replica lists replace those of the metadata. addMoves reports whether the
 // metadata was consistent with the two lists.
-func addMoves(s *state.Snapshot, before, after []state.OngoingReassignment) bool {
-	consistent := true
-	// After RefreshMetadata, s can share a topic's partitions with the previous snapshot. Shared partitions must be
-	// cloned before they are changed. ownsPartitions has the topics that need no clone. It starts with the topics
-	// that were already moving, because RefreshMetadata never shares their partitions.
+func addMoves(s *state.Snapshot, before, after []state.OngoingReassignment) (consistent bool) {
+	copyMovesToPartitions(s, before, after)
+	consistent = true
+	// With ZooKeeper, brokers can briefly show an ISR with brokers that are not replicas. Partitions that s shares
+	// with the previous snapshot were already corrected there, so this loop does not change them.
+	for _, p := range s.Partitions {
+		if hadNonReplicas := dropNonReplicas(p); hadNonReplicas {
+			consistent = false
+		}
+	}
+	return consistent && len(endedButStillShown(s, before, after)) == 0
+}
+
+// copyMovesToPartitions copies the replica lists of the moves in after to the snapshot's partitions.
+//
+// RefreshMetadata lets s share a topic's partitions with the previous snapshot, unless the topic has a move in
+// before. Partitions that may be shared are cloned first, so that the previous snapshot does not change.
+func copyMovesToPartitions(s *state.Snapshot, before, after []state.OngoingReassignment) {
 	movingBefore := lists.Map(before, func(m state.OngoingReassignment) string { return m.Topic })
 	ownsPartitions := lists.Set(movingBefore)
 	for _, m := range after {
@@ -85,13 +98,6 @@ func addMoves(s *state.Snapshot, before, after []state.OngoingReassignment) bool
 		p.Adding = m.Adding
 		p.Removing = m.Removing
 	}
-	// With ZooKeeper, brokers can briefly show an ISR with brokers that are not replicas.
-	for _, p := range s.Partitions {
-		if hadNonReplicas := dropNonReplicas(p); hadNonReplicas {
-			consistent = false
-		}
-	}
-	return consistent && len(endedButStillShown(s, before, after)) == 0
 }
 
 // endedButStillShown returns the moves that ended between two listings, but whose old and new replicas are both still

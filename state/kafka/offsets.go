@@ -31,9 +31,9 @@ const (
 	pendingUploadOffset = -6
 )
 
-// PartitionOffsets reads the earliest and latest offsets of partitions, with up to three requests
-// per leader. A partition whose offsets cannot be read is missing from the result. PartitionOffsets
-// returns an error only if ctx has ended.
+// PartitionOffsets reads the earliest and latest offsets of partitions, with two requests per leader.
+// For queries with SkipsTiered, a third request can read Offsets.CopyFrom. A partition whose offsets
+// cannot be read is missing from the result. PartitionOffsets returns an error only if ctx has ended.
 func (c *Client) PartitionOffsets(
 	ctx context.Context, queries []state.OffsetQuery,
 ) (map[state.TopicPartition]state.Offsets, error) {
@@ -54,14 +54,7 @@ func (c *Client) partitionOffsets(
 		if err == nil {
 			latest, err = c.listOffsets(ctx, ofLeader, consumerReplica, latestOffset)
 		}
-		// Find the partitions whose new replicas would skip the tiered records, and ask where their copies would start.
-		// A new replica first fetches offset 0, and skips only if the leader's disk no longer has that offset.
-		skipping := lists.Filter(ofLeader, func(q state.OffsetQuery) bool {
-			firstOnDisk := earliest[q.TopicPartition] // For a tiered query, listOffsets returns the first local offset.
-			return q.Tiered && q.SkipsTiered && firstOnDisk > 0
-		})
-		// If this request fails, CopyFrom stays 0, and a copy counts with its full size.
-		copyFrom, _ := c.listOffsets(ctx, skipping, consumerReplica, pendingUploadOffset)
+		copyFrom := c.copyStartOffsets(ctx, ofLeader, earliest)
 		mu.Lock()
 		defer mu.Unlock()
 		for tp, first := range earliest {
@@ -73,6 +66,22 @@ func (c *Client) partitionOffsets(
 		return missingOffsets(err, answered, len(ofLeader))
 	})
 	return offsets, errs
+}
+
+// copyStartOffsets returns the offset at which a new replica would start to copy each partition from one leader.
+// firstOnDisk has the first offset on that leader's disk for each tiered partition.
+//
+// The result has only the partitions whose new replicas would leave out the records in tiered storage. All other
+// partitions count as copied in full. So does every partition if the request fails.
+func (c *Client) copyStartOffsets(
+	ctx context.Context, ofLeader []state.OffsetQuery, firstOnDisk map[state.TopicPartition]int64,
+) map[state.TopicPartition]int64 {
+	skipping := lists.Filter(ofLeader, func(q state.OffsetQuery) bool {
+		// A new replica first fetches offset 0. If the leader's disk still has offset 0, the replica copies everything.
+		return q.Tiered && q.SkipsTiered && firstOnDisk[q.TopicPartition] > 0
+	})
+	offsets, _ := c.listOffsets(ctx, skipping, consumerReplica, pendingUploadOffset)
+	return offsets
 }
 
 // askLeaders groups the queries by leader, and calls the given function with the sorted queries of
@@ -110,8 +119,8 @@ func addUnreadOffsets(s *state.Snapshot, errs map[state.BrokerID]error) {
 }
 
 // FirstRecords looks up the first record at or after each query's Since, with one request per
-// leader. Leaders that do not answer for all of their partitions are listed in the snapshot's
-// Unread.
+// leader. A query with Newest asks for the newest record instead. Leaders that do not answer for
+// all of their partitions are listed in the snapshot's Unread.
 func (c *Client) FirstRecords(ctx context.Context, s *state.Snapshot, queries []state.OffsetQuery) state.FirstRecords {
 	found := make(state.FirstRecords, len(queries))
 	var mu sync.Mutex
@@ -136,10 +145,10 @@ func (c *Client) FirstRecords(ctx context.Context, s *state.Snapshot, queries []
 		}
 		// Not every cluster can look up the newest record. That is not an error: it only makes the partition's measured
 		// traffic approximate.
-		unanswered := lists.Filter(ofLeader, func(q state.OffsetQuery) bool {
-			return answers[q.TopicPartition] == nil && !q.Newest
+		answeredOrOptional := lists.Filter(ofLeader, func(q state.OffsetQuery) bool {
+			return answers[q.TopicPartition] != nil || q.Newest
 		})
-		return missingOffsets(err, len(ofLeader)-len(unanswered), len(ofLeader))
+		return missingOffsets(err, len(answeredOrOptional), len(ofLeader))
 	}))
 	return found
 }
@@ -195,7 +204,7 @@ func (c *Client) LogEnds(
 }
 
 // HighWatermarks is like [Client.LogEnds], but counts only the records that all in-sync replicas
-// have. It fails if the leader does not answer.
+// have.
 func (c *Client) HighWatermarks(
 	ctx context.Context, leader state.BrokerID, partitions []state.TopicPartition,
 ) (map[state.TopicPartition]int64, error) {
@@ -286,7 +295,8 @@ func (c *Client) addSkipped(ctx context.Context, s *state.Snapshot) {
 	offsets, _ := c.PartitionOffsets(ctx, queries)
 	for tp, o := range offsets {
 		p := s.Partition(tp)
-		p.Skipped = state.LogReading{Offsets: o, Size: p.Size}.BytesBefore(o.CopyFrom)
+		leaderLog := state.LogReading{Offsets: o, Size: p.Size}
+		p.Skipped = leaderLog.BytesBefore(o.CopyFrom)
 		p.Offsets = &state.Positions{Offsets: o}
 	}
 }
@@ -362,7 +372,7 @@ func (c *Client) addRemoteOffsets(ctx context.Context, s *state.Snapshot) {
 			// Before Kafka 3.9, a broker can mistake lastUploadedOffset for a lookup by time. Such an answer has a
 			// timestamp, and is ignored.
 			if a := uploads[q.TopicPartition]; a != nil && a.Timestamp < 0 {
-				positions.Uploaded = new(a.Offset + 1)
+				positions.Uploaded = new(a.Offset + 1) // If nothing is uploaded yet, a.Offset is -1, and Uploaded is 0.
 			}
 		}
 		return missingOffsets(err, len(starts), len(ofLeader))

@@ -50,9 +50,8 @@ func (c *Client) readVoters(ctx context.Context) ([]state.Voter, error) {
 
 // AddVoters sets s.Voters, or records in s.Unread why they could not be read.
 func (c *Client) AddVoters(ctx context.Context, s *state.Snapshot) {
-	// Do not wait again for a KRaft controller that has just failed to answer. With ZooKeeper there is no such
-	// wait, because Voters sends no request.
-	if s.LacksController() && !c.usesZooKeeper() {
+	isKRaftControllerSilent := s.LacksController() && !c.usesZooKeeper()
+	if isKRaftControllerSilent { // It has just failed to answer, so do not wait for it again.
 		s.AddUnread(state.NewUnread(state.PartQuorum, "", state.ErrNoController))
 		return
 	}

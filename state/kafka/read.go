@@ -16,8 +16,8 @@ import (
 )
 
 // This file chooses the broker for each read. Every read goes through readFrom, readFromAny,
-// readFromController or readFromCoordinator. Their errors are either refusals or of type
-// *state.NoAnswerError.
+// readFromController (in controller.go) or readFromCoordinator. Their errors are either refusals or
+// of type *state.NoAnswerError.
 
 // requester sends a request. It decides which broker gets it, and whether to retry.
 type requester func(ctx context.Context, req kmsg.Request) (kmsg.Response, error)
@@ -27,8 +27,7 @@ func (send requester) Request(ctx context.Context, req kmsg.Request) (kmsg.Respo
 	return send(ctx, req)
 }
 
-// readTimeout returns how long a read waits for a slow broker, as long as that broker still answers
-// other requests.
+// readTimeout returns how long a read waits for a slow broker that still answers other requests.
 func (c *Client) readTimeout() time.Duration { return 3 * c.opts.Timeout }
 
 // readFrom returns a requester that reads from one broker, or from any broker if id is anyBroker.
@@ -122,7 +121,7 @@ func (c *Client) readFromAny() requester {
 				case cause.IsDenial():
 					refusal = r.err
 				case cause == state.CauseTimeout:
-					// Further brokers were already asked during this long wait, without success. So give up.
+					// A read has waited for all of readTimeout, and no other broker has answered meanwhile. Give up.
 					return nil, cmp.Or(refusal, r.err)
 				default:
 					noAnswer = cmp.Or(noAnswer, r.err)
@@ -144,7 +143,7 @@ var coordinatorChanges = []error{
 
 // readFromCoordinator runs a read that only the coordinator of a group can serve.
 func (c *Client) readFromCoordinator(ctx context.Context, group string, read func(requester) error) error {
-	return retryOn(ctx, coordinatorChanges, func(bool) error {
+	return retryOn(ctx, coordinatorChanges, func(isRetry bool) error {
 		id, err := c.findCoordinator(ctx, group)
 		if err == nil {
 			err = read(c.readFrom(id))

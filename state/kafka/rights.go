@@ -26,13 +26,13 @@ func (c *Client) MissingRights(ctx context.Context, needed []state.Right) ([]sta
 	if err != nil && !state.CauseOf(err).IsDenial() {
 		return nil, err
 	}
-	existing, created := topicsToCheck(needed, onCluster)
+	existing, toCreate := topicsToCheck(needed, onCluster)
 	allowed, err := c.topicOperations(ctx, lists.SortedUnique(existing))
 	if err != nil {
 		return nil, err
 	}
 	allowed[""] = onCluster // allowed is indexed by Right.Topic, which is "" for a right on the cluster.
-	mayNotCreate, err := c.deniedCreations(ctx, lists.SortedUnique(created))
+	mayNotCreate, err := c.deniedCreations(ctx, lists.SortedUnique(toCreate))
 	if err != nil {
 		return nil, err
 	}
@@ -52,18 +52,18 @@ func (c *Client) MissingRights(ctx context.Context, needed []state.Right) ([]sta
 	return missing, nil
 }
 
-// rightToReport returns the right to report as missing when Kafka shows a right as denied. Usually they are the same.
+// rightToReport returns the right that the user must grant. That is usually the denied right itself.
 //
-// But if the client lacks Describe on the cluster, Kafka shows all cluster rights as denied, as seen on Kafka 4.4.
-// The client may still have some of them, such as AlterConfigs, so the result is Describe.
+// The exception is a client without Describe on the cluster. Kafka 4.4 tells such a client that no operation on the
+// cluster is allowed, even if it has AlterConfigs, for example. Only Describe is then known to be missing.
 func rightToReport(denied state.Right, onCluster *operationSet) state.Right {
 	if denied.Operation == state.OpAlter {
 		// Alter is really missing in either case: it implies Describe, so a client without Describe cannot have it.
 		return denied
 	}
 	isClusterRight := denied.Topic == ""
-	hidesClusterRights := onCluster != nil && *onCluster == 0
-	if isClusterRight && hidesClusterRights {
+	noOperationAllowed := onCluster != nil && *onCluster == 0
+	if isClusterRight && noOperationAllowed {
 		return state.Right{Operation: state.OpDescribe}
 	}
 	return denied
@@ -71,7 +71,7 @@ func rightToReport(denied state.Right, onCluster *operationSet) state.Right {
 
 // topicsToCheck returns the topics on which rights are needed: the existing ones, and those to be created. The latter
 // need no check if the client has Create on the cluster, which allows it to create any topic.
-func topicsToCheck(needed []state.Right, onCluster *operationSet) (existing, created []string) {
+func topicsToCheck(needed []state.Right, onCluster *operationSet) (existing, toCreate []string) {
 	mayCreateAny := onCluster != nil && onCluster.has(state.OpCreate)
 	for _, r := range needed {
 		if r.Topic == "" {
@@ -80,10 +80,10 @@ func topicsToCheck(needed []state.Right, onCluster *operationSet) (existing, cre
 		if r.Operation != state.OpCreate {
 			existing = append(existing, r.Topic)
 		} else if !mayCreateAny {
-			created = append(created, r.Topic)
+			toCreate = append(toCreate, r.Topic)
 		}
 	}
-	return existing, created
+	return existing, toCreate
 }
 
 // deniedCreations reports for each topic whether the client lacks the right to create it. Metadata
@@ -198,9 +198,9 @@ func (c *Client) hiddenTopics(
 	return unread
 }
 
-// unreadTopicList returns an Unread entry for the list of topics, unless the client can describe all topics. A
-// made-up name tests that right. Call it if the log dirs cannot be read, because nothing else then reveals that
-// the metadata leaves topics out.
+// unreadTopicList returns an Unread entry if the list of topics may be incomplete. Metadata silently leaves out the
+// topics that the client has no right to describe. So unreadTopicList asks for a made-up topic: a client that may
+// describe it is assumed to see all topics.
 func (c *Client) unreadTopicList(ctx context.Context) []state.Unread {
 	const anyName = "any-topic-that-ballast-may-describe"
 	m, err := c.metadata(ctx, anyBroker, []string{anyName})

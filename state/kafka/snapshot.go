@@ -48,6 +48,7 @@ func (c *Client) SnapshotOf(ctx context.Context, isWanted func(*state.Topic) boo
 	// addSkipped finds the bytes in tiered storage that a new replica does not copy. It runs after the readers,
 	// because it needs their configs and sizes.
 	c.addSkipped(ctx, s)
+	// Only a cancellation is an error. After a timeout, the parts that are missing are listed in Unread.
 	if errors.Is(ctx.Err(), context.Canceled) {
 		return nil, ctx.Err()
 	}
@@ -133,8 +134,10 @@ func brokerResources(brokers []state.Broker) []state.ConfigResource {
 	return out
 }
 
-// addLogDirs reads the brokers' log dirs. The size of a partition is that of its leader's
-// replica. If isPartial is set, it asks only about the snapshot's topics.
+// addLogDirs reads the brokers' log dirs, and reports topics that the client has no right to describe. The size of a
+// partition is that of its leader's replica.
+//
+// If isPartial is set, it asks only about the snapshot's partitions. If the snapshot has none, it asks about all.
 func (c *Client) addLogDirs(ctx context.Context, s *state.Snapshot, isPartial bool) []state.Unread {
 	var only []state.TopicPartition
 	if isPartial {
@@ -172,13 +175,13 @@ func (c *Client) addLogDirs(ctx context.Context, s *state.Snapshot, isPartial bo
 		}
 	}
 	unread := unreadable(state.PartLogDirs, brokerResources(s.Brokers), errs)
-	// Log dirs reveal hidden topics only if brokers have answered, and were asked about all partitions.
-	// Otherwise, unreadTopicList tests whether the client has the right to describe every topic.
+	// Complete answers about log dirs show which topics are hidden.
 	anyAnswered := slices.ContainsFunc(answers, func(a state.BrokerLogDirs) bool { return a.Dirs != nil })
-	askedAboutAll := len(only) == 0
+	askedAboutAll := len(only) == 0 // For logDirsOf, an empty list means all partitions.
 	if anyAnswered && askedAboutAll {
 		return append(unread, c.hiddenTopics(ctx, s, onlyOnDisk)...)
 	}
+	// Without such answers, test whether the client has the right to describe every topic.
 	return append(unread, c.unreadTopicList(ctx)...)
 }
 

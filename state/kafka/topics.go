@@ -25,7 +25,8 @@ func (c *Client) CreateTopics(ctx context.Context, topics []state.NewTopic) ([]e
 // createWithinQuota creates one topic. While the quota for new partitions is exceeded, it retries,
 // for up to writeTimeout.
 func (c *Client) createWithinQuota(ctx context.Context, topic state.NewTopic) error {
-	for began := time.Now(); ; {
+	began := time.Now()
+	for {
 		errs, _ := c.CreateTopics(ctx, []state.NewTopic{topic}) // errs[0] also has the error of the whole request.
 		canRetry := errors.Is(errs[0], kerr.ThrottlingQuotaExceeded) && time.Since(began) < c.writeTimeout()
 		if !canRetry || sleep(ctx, time.Second) != nil {
@@ -141,7 +142,7 @@ func (c *Client) addPartitions(ctx context.Context, adds []state.NewPartitions, 
 		name: "CreatePartitions",
 		mode: mode,
 		key:  func(add state.NewPartitions) string { return add.Topic },
-		// Each new partition weighs 1. Without assignments their number is unknown, so use Count, the topic's new total.
+		// The weight is the number of new partitions. Without assignments, the topic's new total is an upper bound.
 		weight: func(add state.NewPartitions) int { return cmp.Or(len(add.Assignments), int(add.Count)) },
 		send: func(ctx context.Context, to requester, batch []state.NewPartitions) (map[string]error, error) {
 			return c.sendCreatePartitions(ctx, to, batch, mode)
@@ -174,8 +175,8 @@ func (c *Client) sendCreatePartitions(
 	return errs, nil
 }
 
-// DeleteTopics deletes topics. Kafka also deletes internal topics, so the caller must protect them. It returns one
-// error per item, and a separate error if the whole request has failed.
+// DeleteTopics deletes topics. It returns one error per item, and a separate error if the whole request has failed.
+// Kafka does not refuse to delete an internal topic, so the caller must check for those.
 func (c *Client) DeleteTopics(ctx context.Context, topics []string) ([]error, error) {
 	writer := batchWriter[string, string]{name: "DeleteTopics", key: identity[string], send: c.sendDeleteTopics}
 	return writer.write(ctx, c, anyBroker, topics)

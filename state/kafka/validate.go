@@ -30,7 +30,7 @@ type Trial struct {
 // cluster's policy, and for each new topic that the controller already has.
 //
 // A topic that is missing from the result is not proven valid, because validation needs the same
-// rights as the change itself. The second result is set if a request got no answer within the
+// rights as the change itself. noAnswer is set if a request got no answer within the
 // client's timeout.
 func (c *Client) Refusals(ctx context.Context, trial Trial) (refusals map[string]error, noAnswer error) {
 	ctx, cancel := context.WithTimeout(ctx, c.opts.Timeout)
@@ -44,7 +44,7 @@ func (c *Client) Refusals(ctx context.Context, trial Trial) (refusals map[string
 			noAnswer = err
 		}
 	}
-	// If a whole request fails, each of its items has that error, so the last result is not needed.
+	// The calls below ignore the error of the whole request, because errs repeats that error for each item.
 	errs, _ := c.createTopics(ctx, trial.Topics, validateOnly)
 	for i, err := range errs {
 		noteOutcome(trial.Topics[i].Name, err)

@@ -79,9 +79,9 @@ func (c *Client) ValuesFrom(
 }
 
 // AlterValues sets and deletes plain values. It changes no other keys of their entities. It returns one error per item,
-// even if a whole request has failed. The last result is always nil.
+// even if a whole request has failed. The second return value is always nil.
 func (c *Client) AlterValues(ctx context.Context, alters []state.AlterValues) ([]error, error) {
-	return c.alterValues(ctx, alters, execute)
+	return c.alterValues(ctx, alters, execute), nil
 }
 
 // ValueRefusals lets Kafka validate changes without making them, and returns its refusals. noAnswer is set if
@@ -92,9 +92,7 @@ func (c *Client) ValueRefusals(
 	ctx, cancel := context.WithTimeout(ctx, c.opts.Timeout)
 	defer cancel()
 	refusals = map[state.Entity]error{}
-	// If a whole request fails, each of its items has that error, so the last result is not needed.
-	errs, _ := c.alterValues(ctx, alters, validateOnly)
-	for i, err := range errs {
+	for i, err := range c.alterValues(ctx, alters, validateOnly) {
 		if isRefusal(err) {
 			refusals[alters[i].Entity] = err
 		} else if isUnanswered(err) {
@@ -105,9 +103,10 @@ func (c *Client) ValueRefusals(
 }
 
 // alterValues sends the changes of each kind in separate requests. If a whole request fails, each
-// of its items gets that error. The last result is always nil.
-func (c *Client) alterValues(ctx context.Context, alters []state.AlterValues, mode requestMode) ([]error, error) {
+// of its items gets that error.
+func (c *Client) alterValues(ctx context.Context, alters []state.AlterValues, mode requestMode) []error {
 	errs := make([]error, len(alters))
+	// Group indexes instead of changes, so that each error can be stored at the index of its change.
 	indexes := make([]int, len(alters))
 	for i := range indexes {
 		indexes[i] = i
@@ -128,7 +127,7 @@ func (c *Client) alterValues(ctx context.Context, alters []state.AlterValues, mo
 			errs[i] = results[n]
 		}
 	}
-	return errs, nil
+	return errs
 }
 
 // clusterDefaults is the resource that has the dynamic configs of the whole cluster.
@@ -157,10 +156,12 @@ func sendDefaults(
 	// The defaults are a single entity, so a request has only one item.
 	alter := state.AlterConfigs{Resource: clusterDefaults, Changes: alters[0].Changes}
 	results, err := sendConfigs(ctx, to, []state.AlterConfigs{alter}, mode)
-	if result, found := results[clusterDefaults]; found {
-		return map[string]error{defaultsEntity: result}, nil
+	result, found := results[clusterDefaults]
+	if !found {
+		// Either the request failed, or the answer omits the defaults. batchWriter.write reports both cases.
+		return nil, err
 	}
-	return nil, err // err is nil if the answer omits the defaults. batchWriter.write then reports that.
+	return map[string]error{defaultsEntity: result}, nil
 }
 
 // quotaParts maps Kafka's entity types to the parts of a state.QuotaEntity.

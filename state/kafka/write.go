@@ -33,8 +33,9 @@ func (c *Client) brokerTimeoutMillis() int32 {
 	return int32((c.writeTimeout() - 5*time.Second) / time.Millisecond)
 }
 
-// write sends one request to a broker, or to the controller if broker is anyBroker. It retries if the request is
-// known to have changed nothing. If the request may have arrived but gets no response, the error is an *UncertainError.
+// write sends one request to a broker, or to the controller if broker is anyBroker. It retries after
+// NotController, because such a request has changed nothing. If the request may have arrived but gets no response, the
+// error is an *UncertainError.
 func (c *Client) write(ctx context.Context, broker state.BrokerID, send func(requester) error) error {
 	return retryOn(ctx, []error{kerr.NotController}, func(isRetry bool) error {
 		controllerOnly := isRetry // A broker has answered NotController instead of forwarding the write.
@@ -108,8 +109,8 @@ func (c *Client) writeToFirst(targets []*connection.Broker) requester {
 // records for a request, and applies only the first part of a longer one.
 const (
 	maxItems = 1000
-	// maxWeight limits the total weight of the items. A partition, a config and 100 bytes of config
-	// values each weigh 1.
+	// maxWeight limits the total weight of the items. An item weighs 1 for each partition, 1 for each config,
+	// and 1 for every 100 bytes of config values.
 	maxWeight = 5000
 )
 
@@ -144,12 +145,16 @@ func (w batchWriter[Item, Key]) write(
 			results, failure = w.writeBatch(ctx, c, broker, pick(items, batch))
 		}
 		for _, i := range batch {
+			if failure != nil {
+				errs[i] = failure
+				continue
+			}
 			key := w.key(items[i])
 			result, found := results[key]
 			if !found {
 				result = fmt.Errorf("the answer to %s does not mention %v: it may have been carried out", w.name, key)
 			}
-			errs[i] = cmp.Or(failure, result)
+			errs[i] = result
 		}
 	}
 	return errs, failure
@@ -181,11 +186,12 @@ func (w batchWriter[Item, Key]) writeByBroker(
 	return errs, controllerErr
 }
 
+// writeBatch sends one batch, which can take several attempts. It returns the results of the last attempt.
 func (w batchWriter[Item, Key]) writeBatch(
 	ctx context.Context, c *Client, broker state.BrokerID, batch []Item,
 ) (map[Key]error, error) {
 	var results map[Key]error
-	send := func(to requester) (err error) {
+	attempt := func(to requester) (err error) {
 		results, err = w.send(ctx, to, batch)
 		// Some responses have no top-level error, and repeat NotController for each item instead. Return it as
 		// the error of the whole request, so that the request is retried.
@@ -196,9 +202,9 @@ func (w batchWriter[Item, Key]) writeBatch(
 	}
 	var err error
 	if w.mode == validateOnly {
-		err = c.readFromController(ctx, send)
+		err = c.readFromController(ctx, attempt)
 	} else {
-		err = c.write(ctx, broker, send)
+		err = c.write(ctx, broker, attempt)
 	}
 	return results, err
 }

@@ -35,7 +35,7 @@ func (c *cluster) accessState() *state.Access {
 	return &access
 }
 
-// wireACL converts an ACL to the types of Kafka's protocol.
+// wireACL converts an ACL to the types of Kafka's protocol. It borrows a type of DeleteAcls, which has all the fields.
 func wireACL(acl state.ACL) kmsg.DeleteACLsResponseResultMatchingACL {
 	w := kmsg.DeleteACLsResponseResultMatchingACL{
 		Principal: acl.Principal, Host: acl.Host, ResourceName: acl.Name,
@@ -60,14 +60,14 @@ func matchesACL(f *kmsg.DeleteACLsRequestFilter, acl state.ACL) bool {
 		return false
 	}
 	w := wireACL(acl)
-	nameMatches := accepts(f.ResourceName, acl.Name)
+	var nameMatches bool
 	switch f.ResourcePatternType {
 	case kmsg.ACLResourcePatternTypeAny, w.ResourcePatternType:
-		// The filter accepts this ACL's pattern type, so nameMatches stays as it is.
+		nameMatches = accepts(f.ResourceName, acl.Name)
 	case kmsg.ACLResourcePatternTypeMatch:
 		// MATCH also finds the prefixes and wildcards that cover the name.
-		// If f.ResourceName is nil, nameMatches is already true, so the pointer is not read.
-		nameMatches = nameMatches || acl.Covers(state.Resource{Kind: acl.Kind, Name: *f.ResourceName})
+		nameMatches = f.ResourceName == nil || *f.ResourceName == acl.Name ||
+			acl.Covers(state.Resource{Kind: acl.Kind, Name: *f.ResourceName})
 	default:
 		return false
 	}
@@ -87,7 +87,8 @@ func describeACLs(c *call, req *kmsg.DescribeACLsRequest, resp *kmsg.DescribeACL
 		ResourceType: req.ResourceType, ResourceName: req.ResourceName, ResourcePatternType: req.ResourcePatternType,
 		Principal: req.Principal, Host: req.Host, Operation: req.Operation, PermissionType: req.PermissionType,
 	}
-	// With NumberPrincipals, the filter UserV2:* asks for all principals, by name instead of by number.
+	// With the behavior NumberPrincipals, a service account such as User:sa-1 is shown as User:NUMBER.
+	// The special filter UserV2:* matches all principals, and shows their names.
 	byName := c.behaves(NumberPrincipals) && req.Principal != nil && *req.Principal == "UserV2:*"
 	if byName {
 		filter.Principal = nil
@@ -166,9 +167,9 @@ func deleteACLs(c *call, req *kmsg.DeleteACLsRequest, resp *kmsg.DeleteACLsRespo
 	}
 }
 
-// answerACLs fills the response to CreateAcls or DeleteAcls with one result per item, each with the
+// fillACLResults fills the response to CreateAcls or DeleteAcls with one result per item, each with the
 // given error code. It does nothing for other requests.
-func answerACLs(req kmsg.Request, resp kmsg.Response, code int16) {
+func fillACLResults(req kmsg.Request, resp kmsg.Response, code int16) {
 	switch req := req.(type) {
 	case *kmsg.CreateACLsRequest:
 		result := []kmsg.CreateACLsResponseResult{{ErrorCode: code}}

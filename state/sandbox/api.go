@@ -33,9 +33,8 @@ type api struct {
 	waits bool
 }
 
-// The function on adapts a handler with concrete request and response types to the type of
-// api.handle.
-func on[Request kmsg.Request, Response kmsg.Response](
+// adapt converts a handler with concrete request and response types to the type of api.handle.
+func adapt[Request kmsg.Request, Response kmsg.Response](
 	f func(*call, Request, Response),
 ) func(*call, kmsg.Request, kmsg.Response) {
 	return func(c *call, req kmsg.Request, resp kmsg.Response) { f(c, req.(Request), resp.(Response)) }
@@ -49,44 +48,44 @@ var apiOf = map[int16]*api{}
 // request.
 func init() {
 	for _, a := range append([]api{
-		{key: kmsg.Produce, min: 3, max: 12, handle: on(produce), writes: true},
-		{key: kmsg.Fetch, min: 4, max: 12, handle: on(fetch), waits: true},
-		{key: kmsg.ListOffsets, min: 1, max: 6, handle: on(listOffsets)},
-		{key: kmsg.Metadata, min: 0, max: 13, handle: on(metadata)},
-		{key: kmsg.OffsetCommit, min: 2, max: 9, handle: on(commitOffsets), writes: true},
-		{key: kmsg.OffsetFetch, min: 1, max: 8, handle: on(fetchOffsets)},
-		{key: kmsg.FindCoordinator, min: 0, max: 6, handle: on(findCoordinator)},
-		{key: kmsg.JoinGroup, min: 1, max: 9, handle: on(joinGroup), waits: true},
-		{key: kmsg.Heartbeat, min: 0, max: 4, handle: on(heartbeat)},
-		{key: kmsg.LeaveGroup, min: 0, max: 2, handle: on(leaveGroup)},
-		{key: kmsg.SyncGroup, min: 0, max: 5, handle: on(syncGroup), waits: true},
-		{key: kmsg.DescribeGroups, min: 0, max: 6, handle: on(describeGroups)},
-		{key: kmsg.ListGroups, min: 0, max: 5, handle: on(listGroups)},
-		{key: kmsg.ApiVersions, min: 0, max: 4, handle: on(apiVersions)},
-		{key: kmsg.CreateTopics, min: 2, max: 7, handle: on(createTopics), writes: true},
-		{key: kmsg.DeleteTopics, min: 1, max: 6, handle: on(deleteTopics), writes: true},
-		{key: kmsg.DeleteRecords, min: 0, max: 2, handle: on(deleteRecords), writes: true},
-		{key: kmsg.InitProducerID, min: 0, max: 5, handle: on(initProducer)},
-		{key: kmsg.DescribeACLs, min: 1, max: 3, handle: on(describeACLs)},
-		{key: kmsg.CreateACLs, min: 1, max: 3, handle: on(createACLs), writes: true},
-		{key: kmsg.DeleteACLs, min: 1, max: 3, handle: on(deleteACLs), writes: true},
-		{key: kmsg.DescribeConfigs, min: 1, max: 4, handle: on(describeConfigs)},
-		{key: kmsg.AlterReplicaLogDirs, min: 1, max: 2, handle: on(alterLogDirs), writes: true},
-		{key: kmsg.DescribeLogDirs, min: 1, max: 5, handle: on(describeLogDirs)},
-		{key: kmsg.CreatePartitions, min: 0, max: 3, handle: on(createPartitions), writes: true},
-		{key: kmsg.DeleteGroups, min: 0, max: 2, handle: on(deleteGroups), writes: true},
-		{key: kmsg.ElectLeaders, min: 0, max: 2, handle: on(electLeaders), writes: true},
-		{key: kmsg.IncrementalAlterConfigs, min: 0, max: 1, handle: on(alterConfigs), writes: true},
-		{key: kmsg.AlterPartitionAssignments, min: 0, max: 1, handle: on(alterReassignments), writes: true},
-		{key: kmsg.ListPartitionReassignments, min: 0, max: 0, handle: on(listReassignments)},
-		{key: kmsg.DescribeUserSCRAMCredentials, min: 0, max: 0, handle: on(describeScram)},
-		{key: kmsg.DescribeQuorum, min: 0, max: 2, handle: on(describeQuorum)},
-		{key: kmsg.DescribeCluster, min: 0, max: 2, handle: on(describeCluster)},
-		{key: kmsg.ConsumerGroupDescribe, min: 0, max: 1, handle: on(describeConsumerGroups)},
-		{key: kmsg.ShareGroupDescribe, min: 1, max: 1, handle: on(describeShareGroups)},
-		{key: kmsg.DescribeShareGroupOffsets, min: 0, max: 1, handle: on(describeShareGroupOffsets)},
-		{key: kmsg.ListConfigResources, min: 0, max: 1, handle: on(listConfigResources)},
-		{key: kmsg.DescribeTopicPartitions, min: 0, max: 0, handle: on(describeTopicPartitions)},
+		{key: kmsg.Produce, min: 3, max: 12, handle: adapt(produce), writes: true},
+		{key: kmsg.Fetch, min: 4, max: 12, handle: adapt(fetch), waits: true},
+		{key: kmsg.ListOffsets, min: 1, max: 6, handle: adapt(listOffsets)},
+		{key: kmsg.Metadata, min: 0, max: 13, handle: adapt(metadata)},
+		{key: kmsg.OffsetCommit, min: 2, max: 9, handle: adapt(commitOffsets), writes: true},
+		{key: kmsg.OffsetFetch, min: 1, max: 8, handle: adapt(fetchOffsets)},
+		{key: kmsg.FindCoordinator, min: 0, max: 6, handle: adapt(findCoordinator)},
+		{key: kmsg.JoinGroup, min: 1, max: 9, handle: adapt(joinGroup), waits: true},
+		{key: kmsg.Heartbeat, min: 0, max: 4, handle: adapt(heartbeat)},
+		{key: kmsg.LeaveGroup, min: 0, max: 2, handle: adapt(leaveGroup)},
+		{key: kmsg.SyncGroup, min: 0, max: 5, handle: adapt(syncGroup), waits: true},
+		{key: kmsg.DescribeGroups, min: 0, max: 6, handle: adapt(describeGroups)},
+		{key: kmsg.ListGroups, min: 0, max: 5, handle: adapt(listGroups)},
+		{key: kmsg.ApiVersions, min: 0, max: 4, handle: adapt(apiVersions)},
+		{key: kmsg.CreateTopics, min: 2, max: 7, handle: adapt(createTopics), writes: true},
+		{key: kmsg.DeleteTopics, min: 1, max: 6, handle: adapt(deleteTopics), writes: true},
+		{key: kmsg.DeleteRecords, min: 0, max: 2, handle: adapt(deleteRecords), writes: true},
+		{key: kmsg.InitProducerID, min: 0, max: 5, handle: adapt(initProducer)},
+		{key: kmsg.DescribeACLs, min: 1, max: 3, handle: adapt(describeACLs)},
+		{key: kmsg.CreateACLs, min: 1, max: 3, handle: adapt(createACLs), writes: true},
+		{key: kmsg.DeleteACLs, min: 1, max: 3, handle: adapt(deleteACLs), writes: true},
+		{key: kmsg.DescribeConfigs, min: 1, max: 4, handle: adapt(describeConfigs)},
+		{key: kmsg.AlterReplicaLogDirs, min: 1, max: 2, handle: adapt(alterLogDirs), writes: true},
+		{key: kmsg.DescribeLogDirs, min: 1, max: 5, handle: adapt(describeLogDirs)},
+		{key: kmsg.CreatePartitions, min: 0, max: 3, handle: adapt(createPartitions), writes: true},
+		{key: kmsg.DeleteGroups, min: 0, max: 2, handle: adapt(deleteGroups), writes: true},
+		{key: kmsg.ElectLeaders, min: 0, max: 2, handle: adapt(electLeaders), writes: true},
+		{key: kmsg.IncrementalAlterConfigs, min: 0, max: 1, handle: adapt(alterConfigs), writes: true},
+		{key: kmsg.AlterPartitionAssignments, min: 0, max: 1, handle: adapt(alterReassignments), writes: true},
+		{key: kmsg.ListPartitionReassignments, min: 0, max: 0, handle: adapt(listReassignments)},
+		{key: kmsg.DescribeUserSCRAMCredentials, min: 0, max: 0, handle: adapt(describeScram)},
+		{key: kmsg.DescribeQuorum, min: 0, max: 2, handle: adapt(describeQuorum)},
+		{key: kmsg.DescribeCluster, min: 0, max: 2, handle: adapt(describeCluster)},
+		{key: kmsg.ConsumerGroupDescribe, min: 0, max: 1, handle: adapt(describeConsumerGroups)},
+		{key: kmsg.ShareGroupDescribe, min: 1, max: 1, handle: adapt(describeShareGroups)},
+		{key: kmsg.DescribeShareGroupOffsets, min: 0, max: 1, handle: adapt(describeShareGroupOffsets)},
+		{key: kmsg.ListConfigResources, min: 0, max: 1, handle: adapt(listConfigResources)},
+		{key: kmsg.DescribeTopicPartitions, min: 0, max: 0, handle: adapt(describeTopicPartitions)},
 	}, valueAPIs...) {
 		a.max = min(a.max, a.key.Request().MaxVersion())
 		apiOf[a.key.Int16()] = &a
@@ -105,7 +104,7 @@ func apiVersions(c *call, _ *kmsg.ApiVersionsRequest, resp *kmsg.ApiVersionsResp
 	for _, versions := range servedVersions() {
 		if versions.ApiKey == kmsg.Produce.Int16() && !c.Snapshot.CapsMinISR() {
 			// Since 3.7, Kafka caps the min ISR at the number of replicas. ballast detects such a cluster by its support
-			// for Produce version 10. This cluster has no cap, so it offers only version 9, as Kafka 3.6 does.
+			// for Produce version 10. This cluster has no cap, so it stops at version 9, as Kafka 3.6 does.
 			versions.MaxVersion = 9
 		}
 		if !c.sandbox.isUnsupported(versions.ApiKey) {

@@ -49,7 +49,8 @@ func (c *cluster) allocateBandwidth() {
 			waiting = append(waiting, f)
 		}
 	}
-	// Each round finds the tightest limits, and fixes the rates of the copies under them.
+	// Each round finds the tightest limits, and fixes the rates of the copies under them. A grant of the smallest share
+	// never lowers the share of the other copies, so no further limit becomes a bottleneck during a round.
 	for len(waiting) > 0 {
 		rate := smallestShare(waiting)
 		isBottleneck := func(l *limit) bool { return l.share() <= rate*(1+1e-9) } // The margin allows for rounding.
@@ -132,12 +133,12 @@ func (c *cluster) limitsOf(f *follower) []*limit {
 
 // throttlesOf returns the replication throttles that apply to a follower. A throttle applies if the
 // topic lists the replica and the broker has a rate.
-func (c *cluster) throttlesOf(p *partition, follower int32) (out []*limit) {
+func (c *cluster) throttlesOf(p *partition, followerID int32) (out []*limit) {
 	if p.topic.leaderThrottled.lists(p.id, p.leader) {
 		out = append(out, &c.byID[p.leader].sending.throttle)
 	}
-	if p.topic.followerThrottled.lists(p.id, follower) {
-		out = append(out, &c.byID[follower].receiving.throttle)
+	if p.topic.followerThrottled.lists(p.id, followerID) {
+		out = append(out, &c.byID[followerID].receiving.throttle)
 	}
 	hasNoRate := func(l *limit) bool { return math.IsInf(l.left, 1) }
 	return slices.DeleteFunc(out, hasNoRate)

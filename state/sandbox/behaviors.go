@@ -85,15 +85,16 @@ func (s *Sandbox) disableRequests() {
 	for _, api := range []state.API{state.DescribeLogDirsAPI, state.DescribeQuorumAPI} {
 		withhold(api, c.behaves(LackLogDirs), c.behaves(DenyLogDirs))
 	}
-	const denies = false // No behavior denies this request.
-	withhold(state.AlterLogDirsAPI, c.Snapshot.FixedLogDirs, denies)
+	if c.Snapshot.FixedLogDirs || c.Snapshot.Lacks(state.AlterLogDirsAPI) {
+		s.InjectFault(Fault{Key: state.AlterLogDirsAPI.Key, Unknown: true, permanent: true})
+	}
 }
 
 var errNoAssignments = refuse(kerr.InvalidRequest, "Manual partition assignment is not supported.")
 
-// hostedTopic applies the behaviors to the request for a new topic. It returns the request that the
+// applyBehaviors applies the behaviors to the request for a new topic. It returns the request that the
 // cluster carries out instead, or the cluster's refusal.
-func (c *cluster) hostedTopic(t kmsg.CreateTopicsRequestTopic) (kmsg.CreateTopicsRequestTopic, error) {
+func (c *cluster) applyBehaviors(t kmsg.CreateTopicsRequestTopic) (kmsg.CreateTopicsRequestTopic, error) {
 	unassigned := t // the same topic, with the choice of brokers left to the cluster
 	if len(t.ReplicaAssignment) > 0 {
 		unassigned.NumPartitions = int32(len(t.ReplicaAssignment))
@@ -103,12 +104,13 @@ func (c *cluster) hostedTopic(t kmsg.CreateTopicsRequestTopic) (kmsg.CreateTopic
 	asksForDefault := unassigned.ReplicationFactor == -1
 	asksForOtherFactor := !asksForDefault && unassigned.ReplicationFactor != FixedFactor
 	hasFixedFactor := c.behaves(RefuseFactor) || c.behaves(ReplaceFactor)
+	getsFixedFactor := (asksForDefault && hasFixedFactor) || (asksForOtherFactor && c.behaves(ReplaceFactor))
 	switch {
 	case len(t.ReplicaAssignment) > 0 && c.behaves(RefuseAssignments):
 		return t, errNoAssignments
 	case asksForOtherFactor && c.behaves(RefuseFactor):
 		return t, refuse(kerr.PolicyViolation, "Topic replication factor must be %d", FixedFactor)
-	case asksForDefault && hasFixedFactor, asksForOtherFactor && c.behaves(ReplaceFactor):
+	case getsFixedFactor:
 		unassigned.ReplicationFactor = FixedFactor
 		return unassigned, nil
 	case c.behaves(IgnoreAssignments):
@@ -149,7 +151,7 @@ func (c *cluster) refusesConfig(key string, value *string) bool {
 
 // listedReplicas returns the replicas of a partition as the cluster lists them in its responses.
 func (c *cluster) listedReplicas(p *partition, replicas []int32) []int32 {
-	// If the broker lags, replicas can be an older list. It stays as it is, since p.removing belongs to the current one.
+	// A broker that lags has an older list of replicas. p.removing applies only to the current list.
 	if c.behaves(ListTargets) && len(p.removing) > 0 && slices.Equal(replicas, p.replicas) {
 		return without(replicas, p.removing)
 	}

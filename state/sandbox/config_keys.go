@@ -51,9 +51,9 @@ var (
 	}
 )
 
-// inOtherUnits are the broker configs that show no default, because Kafka defines their default
-// through a config with another unit, such as log.retention.hours.
-var inOtherUnits = []string{"log.flush.interval.ms", "log.retention.ms", "log.roll.jitter.ms", "log.roll.ms"}
+// showsNoDefault lists the broker configs for which Kafka shows no default. Their default comes from
+// another config. For example, that of log.retention.ms comes from log.retention.hours.
+var showsNoDefault = []string{"log.flush.interval.ms", "log.retention.ms", "log.roll.jitter.ms", "log.roll.ms"}
 
 func init() {
 	for i := range state.TopicConfigs {
@@ -177,17 +177,25 @@ func checkBrokerConfig(key string, value *string, forAllBrokers bool) error {
 	case value == nil:
 		return nil
 	}
-	isNegativeLong := k.kind == state.TypeLong && strings.HasPrefix(strings.TrimSpace(*value), "-")
-	problem := typeProblem(typeOf(key), *value)
-	if topicConfig := inheritedBy[key]; topicConfig != nil {
-		problem = valueProblem(topicConfig, *value)
-	} else if problem == "" && isNegativeLong {
-		problem = "Value must be at least 0"
-	}
-	if problem != "" {
+	if problem := brokerValueProblem(key, *value); problem != "" {
 		return refuse(kerr.InvalidRequest, "Invalid value %s for configuration %s: %s", *value, key, problem)
 	}
 	return nil
+}
+
+// brokerValueProblem returns what is wrong with the value of a broker config, in Kafka's words, or "".
+func brokerValueProblem(key, value string) string {
+	if topicConfig := inheritedBy[key]; topicConfig != nil {
+		return valueProblem(topicConfig, value)
+	}
+	if problem := typeProblem(typeOf(key), value); problem != "" {
+		return problem
+	}
+	isNegative := strings.HasPrefix(strings.TrimSpace(value), "-")
+	if brokerConfigs[key].kind == state.TypeLong && isNegative {
+		return "Value must be at least 0"
+	}
+	return ""
 }
 
 // setting is a value at one of the places where a config can be set.
@@ -212,7 +220,7 @@ func (c *cluster) brokerSettings(b *broker, key string) (out []setting) {
 		add(b.static, kmsg.ConfigSourceStaticBrokerConfig)
 	}
 	add(c.static, kmsg.ConfigSourceStaticBrokerConfig)
-	if k := inheritedBy[key]; k != nil && !slices.Contains(inOtherUnits, key) {
+	if k := inheritedBy[key]; k != nil && !slices.Contains(showsNoDefault, key) {
 		out = append(out, setting{name: key, value: k.Default, source: kmsg.ConfigSourceDefaultConfig})
 	} else if k, ok := brokerConfigs[key]; ok && !k.unset {
 		out = append(out, setting{name: key, value: k.value, source: kmsg.ConfigSourceDefaultConfig})
@@ -243,6 +251,7 @@ func (c *cluster) topicValue(t *topic, key string, b *broker) (string, kmsg.Conf
 // checkCombination returns an error if the topic's configs conflict after the changes. A nil value
 // deletes an override.
 func (c *cluster) checkCombination(t *topic, changes map[string]*string) error {
+	// valueAfter is a state.ConfigLookup. The sandbox knows the value of every config.
 	valueAfter := func(key string) (_ string, known bool) {
 		value, changed := changes[key]
 		switch {

@@ -40,7 +40,7 @@ func describeConfigs(c *call, req *kmsg.DescribeConfigsRequest, resp *kmsg.Descr
 }
 
 // configsOf returns the configs of a resource, as the broker that received the request shows them.
-// If keys is nil, it returns all configs. Otherwise it can return more than the given keys.
+// If keys is nil, it returns all configs. Otherwise keys only saves work: the caller must still filter the result.
 func (c *call) configsOf(kind kmsg.ConfigResourceType, name string, keys []string) ([]configEntry, error) {
 	switch kind {
 	case kmsg.ConfigResourceTypeTopic:
@@ -188,12 +188,14 @@ func (c *call) alter(r *kmsg.IncrementalAlterConfigsRequestResource, validateOnl
 		if err != nil {
 			return err
 		}
-		if !c.drops(change.Name) {
-			next[change.Name] = value
-		} else if !validateOnly {
-			// The answer reports success for a config that is not stored. View.LastFault shows that as a fault.
-			c.lastFault = c.now
+		if c.drops(change.Name) {
+			// Simulate a cluster that reports success, but does not store the config.
+			if !validateOnly {
+				c.lastFault = c.now
+			}
+			continue
 		}
+		next[change.Name] = value
 	}
 	if t != nil {
 		if err := c.checkCombination(t, next); err != nil {
@@ -226,10 +228,14 @@ func (c *call) checkedValue(
 ) (*string, error) {
 	// APPEND and SUBTRACT need the config's type, and a list to start from. A broker config starts from its override.
 	// A topic config starts from its effective value, even if that is inherited.
-	kind, base := typeOf(change.Name), override
-	if k := topicConfigs[change.Name]; t != nil && k != nil {
-		kind = k.Type
+	var kind state.ConfigType
+	var base string
+	isKnownTopicConfig := t != nil && topicConfigs[change.Name] != nil
+	if isKnownTopicConfig {
+		kind = topicConfigs[change.Name].Type
 		base, _ = c.topicValue(t, change.Name, nil)
+	} else {
+		kind, base = typeOf(change.Name), override
 	}
 	value, err := altered(change, base, kind)
 	switch {

@@ -25,8 +25,10 @@ type simulatedGroup struct {
 	sharedTopics []string
 }
 
-// maxSimulated limits two numbers: the groups that lagsOf generates for a partition, and the members of a group.
-const maxSimulated = 100
+const (
+	maxGeneratedGroups  = 100 // for each partition; see lagsOf
+	maxSimulatedMembers = 100 // for each group
+)
 
 // loadGroups creates the groups of the snapshot.
 func (s *Sandbox) loadGroups() {
@@ -36,7 +38,7 @@ func (s *Sandbox) loadGroups() {
 			g.sharedTopics = append(g.sharedTopics, t.Name)
 		}
 		for name, members := range t.Members {
-			s.ensureSimulatedGroup(name).subscribe(t.Name, min(members, maxSimulated))
+			s.ensureSimulatedGroup(name).subscribe(t.Name, min(members, maxSimulatedMembers))
 		}
 	}
 	for tp, p := range s.cluster.Snapshot.Partitions {
@@ -63,7 +65,7 @@ func lagsOf(p *state.Partition) map[string]int64 {
 		}
 	case p.WriteRate.BytesPerSecond > 0:
 		readers := math.Round(float64(p.ReadRate.BytesPerSecond) / float64(p.WriteRate.BytesPerSecond))
-		for i := range int(min(readers, maxSimulated)) {
+		for i := range int(min(readers, maxGeneratedGroups)) {
 			lags[fmt.Sprintf("sandbox-reader-%d", i+1)] = 0
 		}
 	}
@@ -73,8 +75,12 @@ func lagsOf(p *state.Partition) map[string]int64 {
 // ensureSimulatedGroup returns a group of the snapshot, and creates it if necessary.
 func (s *Sandbox) ensureSimulatedGroup(name string) *group {
 	if s.groups[name] == nil {
-		s.groups[name] = &group{name: name, state: groupEmpty, offsets: map[state.TopicPartition]offset{}}
-		s.groups[name].lags = map[state.TopicPartition]int64{}
+		s.groups[name] = &group{
+			name:           name,
+			state:          groupEmpty,
+			offsets:        map[state.TopicPartition]offset{},
+			simulatedGroup: simulatedGroup{lags: map[state.TopicPartition]int64{}},
+		}
 	}
 	return s.groups[name]
 }
@@ -93,7 +99,7 @@ func (g *simulatedGroup) subscribe(topic string, members int) {
 func (c *cluster) catchUp(g *group) {
 	for tp, lag := range g.lags {
 		if p := c.partition(tp.Topic, tp.Partition); p != nil {
-			g.offsets[tp] = offset{offset: max(0, c.highWatermark(p)-lag), epoch: -1}
+			g.offsets[tp] = offset{offset: max(0, c.advanceHighWatermark(p)-lag), epoch: -1}
 		}
 	}
 }
@@ -166,6 +172,7 @@ func describeShareGroups(c *call, req *kmsg.ShareGroupDescribeRequest, resp *kms
 }
 
 // describeShareGroupOffsets returns all offsets of each group, even if the request names some topics.
+// resp already has the groups and topics of the request (see mirror).
 func describeShareGroupOffsets(
 	c *call, _ *kmsg.DescribeShareGroupOffsetsRequest, resp *kmsg.DescribeShareGroupOffsetsResponse,
 ) {

@@ -94,9 +94,11 @@ func (s *Sandbox) Fill(topic string, partition int32, bytes int64) error {
 	return nil
 }
 
-// Traffic sets the rate at which producers make a partition grow. 0 stops them. If the snapshot
-// gave the partition a write rate, that traffic continues in addition; see ScaleTraffic. It fails if the
+// Traffic sets the rate at which producers make a partition grow. 0 stops the growth. Traffic fails if the
 // partition does not exist.
+//
+// The partition's turnover stays the same. That is the write rate from the snapshot: producers add these bytes, and
+// retention deletes as many. ScaleTraffic changes both growth and turnover.
 func (s *Sandbox) Traffic(topic string, id int32, bytesPerSecond int64) error {
 	c, unlock := s.lock()
 	defer unlock()

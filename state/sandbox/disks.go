@@ -20,7 +20,7 @@ type logDir struct {
 	path   string
 	// total is the size of the volume in bytes, or -1 if it is unknown.
 	total int64
-	// initialFree is the free space that the snapshot or SetLogDir has set, or -1 if it is unknown.
+	// initialFree is the free space in the snapshot, or at the latest call of SetLogDir. It is -1 if unknown.
 	initialFree int64
 	// initialUsed is how many bytes were in use when initialFree was set.
 	initialUsed float64
@@ -221,7 +221,8 @@ func (c *cluster) shareDirRate(b *broker) {
 		f.rate = 0
 		if b.running && !f.p.stalled {
 			share := rate / float64(len(b.futures))
-			f.rate = max(0, share-f.p.turnover) // Retention deletes from the copy, too.
+			deletedByRetention := f.p.turnover // Retention deletes from the copy, too.
+			f.rate = max(0, share-deletedByRetention)
 		}
 		f.to.inflow += f.rate
 	}
@@ -234,7 +235,8 @@ func (c *cluster) copyFutures(b *broker, seconds float64) {
 		got := min(f.rate*seconds, f.missing())
 		f.bytes += got
 		f.to.used += got
-		hasCaughtUp := f.rate > 0 && f.missing() < 1
+		isCopying := f.rate > 0 // A stopped copy does not finish, even if the replica is empty.
+		hasCaughtUp := isCopying && f.missing() < 1
 		if hasCaughtUp && !f.to.overflows() {
 			// dropLog frees the bytes of both the original and the future replica.
 			// The next two lines put the replica, with its bytes, into its new log directory.

@@ -11,6 +11,9 @@ import (
 
 // This file answers the requests with which members join, stay in and leave a classic consumer
 // group. groups.go has the group's state.
+//
+// joinGroup and syncGroup can block, so they lock the sandbox themselves (see api.waits). The other
+// handlers are called with the lock held.
 
 // await waits until ready returns true. It returns false if the sandbox is closed first.
 // The caller must hold the sandbox's lock, which await releases while it sleeps.
@@ -50,7 +53,7 @@ func joinGroup(c *call, req *kmsg.JoinGroupRequest, resp *kmsg.JoinGroupResponse
 	if code != 0 {
 		return
 	}
-	m, code := c.joiningMember(g, req)
+	m, code := c.findOrAddMember(g, req)
 	if m != nil {
 		resp.MemberID = m.id
 	}
@@ -59,7 +62,8 @@ func joinGroup(c *call, req *kmsg.JoinGroupRequest, resp *kmsg.JoinGroupResponse
 		return
 	}
 	// As in Kafka, a join rebalances a stable group only if the member is the leader, is new, or has changed protocols.
-	needsRebalance := g.state != groupStable || m.id == g.leader || !m.hasProtocols(req.Protocols)
+	isNew := m.protocols == nil
+	needsRebalance := g.state != groupStable || m.id == g.leader || isNew || !m.hasProtocols(req.Protocols)
 	if needsRebalance {
 		m.protocols = req.Protocols
 		if isOnlyMember := len(g.active()) == 1; isOnlyMember {
@@ -93,17 +97,17 @@ func joinGroup(c *call, req *kmsg.JoinGroupRequest, resp *kmsg.JoinGroupResponse
 	}
 }
 
-// hasProtocols reports whether a member has joined with the same protocols before.
+// hasProtocols reports whether the member's protocols equal the given ones, including their metadata.
 func (m *member) hasProtocols(protocols []kmsg.JoinGroupRequestProtocol) bool {
-	return m.protocols != nil && slices.EqualFunc(m.protocols, protocols, func(a, b kmsg.JoinGroupRequestProtocol) bool {
+	return slices.EqualFunc(m.protocols, protocols, func(a, b kmsg.JoinGroupRequestProtocol) bool {
 		return a.Name == b.Name && bytes.Equal(a.Metadata, b.Metadata)
 	})
 }
 
-// joiningMember returns the member that sent a JoinGroup request, or adds a new one if the request
+// findOrAddMember returns the member that sent a JoinGroup request, or adds a new one if the request
 // has no member id. It also returns Kafka's error code. With MEMBER_ID_REQUIRED, it still returns
 // the new member, because the response must carry the new id.
-func (c *call) joiningMember(g *group, req *kmsg.JoinGroupRequest) (*member, int16) {
+func (c *call) findOrAddMember(g *group, req *kmsg.JoinGroupRequest) (*member, int16) {
 	others := slices.DeleteFunc(g.active(), func(m *member) bool { return m.id == req.MemberID })
 	sharesProtocol := slices.ContainsFunc(req.Protocols, func(p kmsg.JoinGroupRequestProtocol) bool {
 		return allSupport(others, p.Name)

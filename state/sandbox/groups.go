@@ -134,9 +134,12 @@ func (g *group) advance(now time.Time) {
 		missedRebalance := isPastDeadline && !m.joined && !m.pending
 		return sessionExpired || missedRebalance
 	})
-	active := g.active()
+	if g.state != groupPreparing {
+		return
+	}
+	active := g.active() // There is at least one, because a group becomes Empty when its last active member leaves.
 	allHaveJoined := lists.All(active, func(m *member) bool { return m.joined })
-	if g.state != groupPreparing || !allHaveJoined {
+	if !allHaveJoined {
 		return
 	}
 	g.generation++

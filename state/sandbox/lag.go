@@ -56,8 +56,8 @@ func (h *history[T]) save(c *cluster, present func() T) {
 	*h = stillShown
 }
 
-// replacedAfter returns the states that were replaced after a moment. The first of them was valid at that moment. An
-// empty result means that nothing has changed since.
+// replacedAfter returns the history from a moment on. It starts with the state that was valid at that moment, and is
+// empty if nothing has changed since.
 func (h history[T]) replacedAfter(moment time.Time) history[T] {
 	for len(h) > 0 && !h[0].replacedAt.After(moment) {
 		h = h[1:]
@@ -140,6 +140,7 @@ func (c *call) asShown() *call {
 	shown.topics = old.topics
 	shown.topicIDs = old.topicIDs
 	shown.values = old.values
+	// The field defaults is the same map as one entry of values.
 	shown.defaults = old.values[state.Entity{Block: state.BrokerDefaults.Block}]
 	shown.acls = old.acls
 	shown.broker = new(*c.broker)

@@ -44,7 +44,7 @@ func (c *cluster) joinISR(f *follower) {
 	c.saveMetadata(p)
 	if !c.canCopy(f) {
 		f.caughtUp = false
-		f.bytes = float64(p.size)
+		f.bytes = float64(p.size) // The follower keeps the bytes that it has copied so far.
 		c.ratesStale = true
 		return
 	}
@@ -57,7 +57,8 @@ func (c *cluster) joinISR(f *follower) {
 // trimELR removes the members of the ISR from the eligible leader replicas (ELR). Once the ISR has reached
 // the min ISR, it empties the ELR (KIP-966).
 func (c *cluster) trimELR(p *partition) {
-	if len(p.isr) >= min(c.minISR(p.topic), len(p.replicas)) {
+	cappedMinISR := min(c.minISR(p.topic), len(p.replicas)) // Unlike effectiveMinISR, this is capped on every cluster.
+	if len(p.isr) >= cappedMinISR {
 		p.elr = nil
 	} else {
 		p.elr = without(p.elr, p.isr)
@@ -97,7 +98,7 @@ func (c *cluster) leaveISR(p *partition, id int32) {
 	p.isr = without(p.isr, []int32{id})
 	c.trimELR(p)
 	c.updateFollowers(p, float64(p.size))
-	p.follower(id).inSyncAt = c.now
+	p.follower(id).leftISRAt = c.now
 }
 
 // ensureLeader elects a leader unless the current one is still valid. It takes the first replica
@@ -133,10 +134,10 @@ func (c *cluster) electOutsideISR(p *partition, id int32) {
 	size := p.bytesAt(id)
 	for _, other := range p.replicas {
 		if f := p.follower(other); f != nil {
-			kept := min(int64(f.bytes), size)
-			sizeChange := float64(kept) - float64(p.bytesAt(other))
-			c.useDisk(p, other, sizeChange)
-			f.bytes = float64(kept)
+			onDiskBefore := float64(p.bytesAt(other))
+			onDiskAfter := float64(min(int64(f.bytes), size)) // The follower keeps at most the new leader's log.
+			c.useDisk(p, other, onDiskAfter-onDiskBefore)
+			f.bytes = onDiskAfter
 			f.caughtUp = false
 		}
 	}
@@ -233,9 +234,10 @@ func electLeaders(c *call, req *kmsg.ElectLeadersRequest, resp *kmsg.ElectLeader
 			}
 			req.Topics = append(req.Topics, t)
 		}
-		// The response needs an item for each partition that was just added to the request.
+		// resp arrives with one item for each partition of the request. The request has grown, so build resp again.
 		const noError = 0
-		*resp = *answerTo(req, noError).(*kmsg.ElectLeadersResponse)
+		rebuilt := answerTo(req, noError).(*kmsg.ElectLeadersResponse)
+		*resp = *rebuilt
 	}
 	if req.ElectionType != preferredElection && req.ElectionType != uncleanElection {
 		resp.ErrorCode = kerr.InvalidRequest.Code

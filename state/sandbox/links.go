@@ -30,9 +30,9 @@ const (
 // direction holds the traffic and the limits of either what a broker sends or what it receives.
 // Rates are in bytes per second.
 type direction struct {
-	// The field clients is the traffic of producers, consumers and in-sync followers.
+	// clients is the traffic of producers, consumers and in-sync followers.
 	clients float64
-	// The field copies is the traffic of the replicas that are out of sync.
+	// copies is the traffic of the replicas that are out of sync.
 	copies float64
 	// link is the part of the broker's link that clients leave for copies.
 	link limit
@@ -62,9 +62,10 @@ func (c *cluster) resetLinks() {
 		}
 	}
 	for _, b := range c.brokers {
-		for _, d := range []*direction{&b.sending, &b.receiving} {
-			d.link.left = max(b.link-d.clients, copyShare*b.link)
-			d.unthrottled.left = float64(c.CopyRate)
+		linkSpeed := b.link
+		for _, side := range []*direction{&b.sending, &b.receiving} {
+			side.link.left = max(linkSpeed-side.clients, copyShare*linkSpeed)
+			side.unthrottled.left = float64(c.CopyRate)
 		}
 	}
 }
@@ -74,7 +75,8 @@ func (c *cluster) resetLinks() {
 // 1.5 times fullDelay. The fuller of the two directions decides, because a fetch needs both.
 func (b *broker) linkDelay() time.Duration {
 	load := max(b.sending.clients+b.sending.copies, b.receiving.clients+b.receiving.copies) / b.link
-	const maxLoad = float64(maxReplicaLag / fullDelay) // At this load, linearWait reaches maxReplicaLag.
+	// The cap on the load keeps linearWait at or below maxReplicaLag.
+	const maxLoad = float64(maxReplicaLag) / float64(fullDelay)
 	linearWait := float64(fullDelay) * min(load, maxLoad)
 	if load < 1 {
 		// mm1Wait grows without bound near full load, so linearWait caps it.
@@ -95,9 +97,9 @@ func (s *Sandbox) WideLink(copyRate int64) int64 {
 	for _, b := range c.brokers {
 		busiest = max(busiest, b.sending.clients, b.receiving.clients)
 	}
-	const headroom = 2
+	const headroom, trafficGrowth = 2, 3
 	const maxSpeed = math.MaxInt64 / 2 // Rounding up must not overflow.
-	peak := float64(copyRate) + 3*busiest
+	peak := float64(copyRate) + trafficGrowth*busiest
 	needed := min(headroom*peak, maxSpeed)
 	multiple := max(1, int64(math.Ceil(needed/tenGigabits)))
 	return multiple * tenGigabits

@@ -153,7 +153,7 @@ func sizeOr(s state.Size, unknown int64) int64 {
 // snapshot shows no min.insync.replicas, it sets a cluster-wide default of 1, as a new cluster of
 // Kafka 4.3 has.
 func (c *cluster) loadInherited(s *state.Snapshot) {
-	minISR, isMinISRKnown := state.NewInheritance(s).Inherited(state.MinISRConfig)
+	minISR, isInheritedMinISRKnown := state.NewInheritance(s).Inherited(state.MinISRConfig)
 	if minISR.Source == state.SourceStatic {
 		c.static[state.MinISRConfig] = minISR.Value
 	}
@@ -178,7 +178,8 @@ func (c *cluster) loadInherited(s *state.Snapshot) {
 		}
 	}
 	_, hasClusterDefault := c.defaults[state.MinISRConfig]
-	if !hasClusterDefault && !isMinISRKnown && !aTopicShowsMinISR {
+	snapshotShowsMinISR := hasClusterDefault || isInheritedMinISRKnown || aTopicShowsMinISR
+	if !snapshotShowsMinISR {
 		c.defaults[state.MinISRConfig] = "1"
 	}
 }
@@ -232,7 +233,8 @@ func (c *cluster) loadPartition(t *topic, fromTopic *state.Topic, from *state.Pa
 		size:     sizeOr(from.Size, 0),
 		skipped:  from.Skipped,
 	}
-	if distinct := len(lists.Set(p.replicas)); distinct == 0 || distinct < len(p.replicas) {
+	hasDuplicates := len(lists.Set(p.replicas)) < len(p.replicas)
+	if len(p.replicas) == 0 || hasDuplicates {
 		return fmt.Errorf("sandbox: %s-%d: its replicas %v are not distinct brokers", t.name, p.id, p.replicas)
 	}
 	p.isr = intersect(p.isr, p.replicas)
@@ -250,6 +252,9 @@ func (c *cluster) loadPartition(t *topic, fromTopic *state.Topic, from *state.Pa
 		c.moved = append(c.moved, p)
 	}
 	c.loadFollowers(p, from.Copied)
+	c.ensureLeader(p)
+	c.completeMove(p)
+	p.epoch = 0 // Every partition starts at leader epoch 0, even if loading has changed its leader or replicas.
 	return nil
 }
 
@@ -260,7 +265,9 @@ func (p *partition) loadOffsets(from *state.Partition, fromTopic *state.Topic) {
 	l := &p.log
 	if o := from.Offsets; o != nil {
 		l.start = o.Earliest
-		l.remote = o.Earliest - fromTopic.StartOf(from) // These records are only in tiered storage.
+		// o.Earliest is the first offset on disk. Readable records before it are only in tiered storage.
+		firstReadable := fromTopic.StartOf(from)
+		l.remote = o.Earliest - firstReadable
 		records := o.Latest - o.Earliest
 		hasEnoughRecords := records > p.size/maxRecordSize
 		if hasEnoughRecords {
@@ -269,7 +276,8 @@ func (p *partition) loadOffsets(from *state.Partition, fromTopic *state.Topic) {
 			return
 		}
 	} else if p.skipped > 0 {
-		// A new replica skips tiered records only if the leader's disk no longer has offset 0.
+		// The snapshot has no offsets, but says that a new replica skips bytes that are in tiered storage.
+		// Kafka skips them only if the log on the leader's disk starts after offset 0. Any later start will do.
 		l.start = 1
 	}
 	l.end = l.start
@@ -299,9 +307,6 @@ func (c *cluster) loadFollowers(p *partition, copied map[state.BrokerID]int64) {
 			c.leaveISR(p, id)
 		}
 	}
-	c.ensureLeader(p)
-	c.completeMove(p)
-	p.epoch = 0 // Every partition starts at leader epoch 0, even if loading has changed its leader or replicas.
 }
 
 // loadLog puts a replica into the log directory that the snapshot names. If the snapshot names

@@ -34,8 +34,7 @@ func describeLogDirs(c *call, req *kmsg.DescribeLogDirsRequest, resp *kmsg.Descr
 }
 
 // replicasIn returns the replicas in a log directory that belong to the wanted partitions, or all
-// replicas if that list is nil. A replica that is copying from its leader shows an offset lag of 0,
-// as it did in every measurement on real Kafka.
+// replicas if that list is nil.
 func (c *call) replicasIn(
 	d *logDir, wanted []kmsg.DescribeLogDirsRequestTopic,
 ) (out []kmsg.DescribeLogDirsResponseDirTopic) {
@@ -80,16 +79,17 @@ func (d *logDir) replicasAndFutures() []*partition {
 // second result is false if the directory has neither, or does not show it yet.
 func (c *call) describeReplica(p *partition, d *logDir) (out kmsg.DescribeLogDirsResponseDirTopicPartition, here bool) {
 	out.Partition = p.id
-	if f := d.broker.future(p); f != nil && f.to == d {
+	if future := d.broker.future(p); future != nil && future.to == d {
 		out.IsFuture = true
-		out.Size = int64(f.bytes)
-		out.OffsetLag = int64(f.missing()) / recordBytes
+		out.Size = int64(future.bytes)
+		out.OffsetLag = int64(future.missing()) / recordBytes
 		return out, true
 	}
 	if !slices.Contains(p.dirs, d) {
 		return out, false
 	}
 	out.Size = max(0, p.bytesAt(d.broker.id)-d.skippedBytes(p))
+	// OffsetLag stays 0 even while the replica copies from its leader, as in every measurement on real Kafka.
 	f := p.follower(d.broker.id)
 	if f != nil && !f.caughtUp {
 		out.Size -= out.Size % c.SizeStep // Round down, because in Kafka a throttled copy grows in bursts.

@@ -20,11 +20,11 @@ func metadata(c *call, req *kmsg.MetadataRequest, resp *kmsg.MetadataResponse) {
 	if old := c.broker.outdated; old != nil {
 		old.answerTo(all, resp)
 		c.lastFault = c.now
-		// The broker reconnects after its last outdated answer. If CutOff set no limit, old.left starts at 0. It then
-		// counts -1, -2 and so on, and the broker stays cut off.
-		old.left--
-		if old.left == 0 {
-			c.broker.outdated = nil
+		if hasLimit := old.left > 0; hasLimit {
+			old.left--
+			if old.left == 0 {
+				c.broker.outdated = nil // The broker reconnects after its last outdated answer.
+			}
 		}
 		return
 	}
@@ -115,7 +115,7 @@ func (b *broker) rackPtr() *string {
 
 func describeCluster(c *call, req *kmsg.DescribeClusterRequest, resp *kmsg.DescribeClusterResponse) {
 	const brokerEndpoint = 1 // KIP-919 defines the endpoint types.
-	if resp.EndpointType != brokerEndpoint {
+	if req.EndpointType != brokerEndpoint {
 		resp.ErrorCode = kerr.MismatchedEndpointType.Code
 		resp.ErrorMessage = new("The given endpoint type is not served here.")
 		return
@@ -180,13 +180,13 @@ func describeTopicPartitions(
 				out.Partitions = append(out.Partitions, c.describePartition(p))
 			}
 		}
-		startsOnNextPage := resp.NextCursor != nil && len(out.Partitions) == 0
-		if !startsOnNextPage {
-			resp.Topics = append(resp.Topics, out)
-		}
-		if resp.NextCursor != nil {
+		if isPageFull := resp.NextCursor != nil; isPageFull {
+			if len(out.Partitions) > 0 { // Otherwise the topic starts on the next page.
+				resp.Topics = append(resp.Topics, out)
+			}
 			return
 		}
+		resp.Topics = append(resp.Topics, out)
 	}
 }
 

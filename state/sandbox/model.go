@@ -128,8 +128,8 @@ type partition struct {
 type follower struct {
 	p      *partition
 	broker int32
-	// The field bytes is how much of the partition the replica has. It is not updated once caughtUp
-	// is set.
+	// The field bytes is the replica's progress: the bytes that it has copied or skipped. It is not
+	// updated once caughtUp is set.
 	bytes float64
 	// skipped is how many of those bytes the replica did not copy, because they are in tiered
 	// storage. They are not on its disk.
@@ -146,8 +146,8 @@ type follower struct {
 	startAt time.Time
 	// visibleAt is when DescribeLogDirs first shows the replica.
 	visibleAt time.Time
-	// inSyncAt is when the replica left the ISR. It is zero if the replica was never in sync.
-	inSyncAt time.Time
+	// leftISRAt is when the replica left the ISR. It is zero if the replica was never in sync.
+	leftISRAt time.Time
 	// removed means that the replica has joined the ISR or was deleted.
 	removed bool
 }
@@ -341,6 +341,6 @@ func (c *cluster) grow(p *partition, bytes int64) {
 	p.size += bytes
 }
 
-// isUnregistered reports whether the controller does not know the broker. A broker that is unregistered in the
-// snapshot counts as registered while it is not fenced.
+// isUnregistered reports whether the broker is unknown to the controller. That is the case if the initial snapshot
+// has the broker as unregistered, and the broker is fenced now.
 func (b *broker) isUnregistered() bool { return b.unregistered && b.fenced }

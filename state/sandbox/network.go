@@ -18,16 +18,17 @@ type Network struct {
 	outages sync.Map
 }
 
-// Outage is a way in which clients fail to reach an address. The cluster does not notice it.
+// Outage is a way in which clients fail to reach an address. The cluster does not notice it. On a connection
+// that is already open, requests still reach the broker. Only the answers are affected.
 type Outage int
 
 const (
 	NoOutage Outage = iota
-	// Refused resets open connections, and refuses new ones.
+	// Refused refuses new connections. An open connection is reset when the broker answers.
 	Refused
-	// Dropped loses all packets, as a firewall does.
+	// Dropped makes new connections hang, as a firewall does. On an open connection, the answers are lost.
 	Dropped
-	// NoDNS resets open connections, and makes the lookup of the name fail.
+	// NoDNS makes the lookup of the name fail. An open connection is reset when the broker answers.
 	NoDNS
 )
 
@@ -45,7 +46,7 @@ func (n *Network) outage(address string) Outage {
 func (n *Network) Forward(address, to string) { n.forwards.Store(address, to) }
 
 // Dial connects to a broker, like net.Dialer's DialContext. It fails if no broker listens at the address, or
-// if a fault blocks it.
+// if the address has an outage.
 func (n *Network) Dial(ctx context.Context, network, address string) (net.Conn, error) {
 	failure := func(err error) error { return &net.OpError{Op: "dial", Net: network, Err: err} }
 	refused := failure(syscall.ECONNREFUSED)
@@ -60,9 +61,9 @@ func (n *Network) Dial(ctx context.Context, network, address string) (net.Conn, 
 		return nil, failure(&net.DNSError{Name: host, Err: "no such host", IsNotFound: true})
 	case NoOutage:
 	}
-	target := any(address)
+	target := address
 	if to, ok := n.forwards.Load(address); ok {
-		target = to
+		target = to.(string)
 	}
 	found, ok := n.listeners.Load(target)
 	if !ok {
@@ -99,7 +100,7 @@ func (c *brokerConn) Write(p []byte) (int, error) {
 	}
 }
 
-// listen opens a broker's port. If n is nil, it opens a real TCP port.
+// listen opens a broker's port in memory. A nil Network stands for the real network, and opens a TCP port.
 func (n *Network) listen(b *broker) (net.Listener, error) {
 	if n == nil {
 		return net.Listen("tcp", b.address())

@@ -107,8 +107,8 @@ type Replication struct {
 	InFlight bool
 	// Bytes is the size of the leader's log.
 	Bytes int64
-	// Copying has the bytes of each added replica that is not in sync yet. That includes the bytes that the replica
-	// skipped because they are in tiered storage.
+	// Copying has the bytes copied so far by each added replica that is not in sync yet. Bytes that the replica
+	// skipped because they are in tiered storage count as copied.
 	Copying map[state.BrokerID]int64
 	// Futures has the bytes of each copy to another log dir of the same broker.
 	Futures map[state.BrokerID]int64
@@ -173,8 +173,10 @@ func (v View) Followers() []Follower {
 			Fetches:        c.canCopy(f),
 		}
 		if x.Fetches {
-			x.LeaderThrottled = slices.Contains(f.limits, &c.byID[f.p.leader].sending.throttle)
-			x.FollowerThrottled = slices.Contains(f.limits, &c.byID[f.broker].receiving.throttle)
+			leaderThrottle := &c.byID[f.p.leader].sending.throttle
+			followerThrottle := &c.byID[f.broker].receiving.throttle
+			x.LeaderThrottled = slices.Contains(f.limits, leaderThrottle)
+			x.FollowerThrottled = slices.Contains(f.limits, followerThrottle)
 		}
 		out = append(out, x)
 	}

@@ -9,7 +9,7 @@ import (
 // at constant rates until then, and carries out the event.
 
 const (
-	// restartTime is how long Kafka takes to restart a broker.
+	// restartTime is how long the sandbox takes to restart a broker.
 	restartTime = 100 * time.Millisecond
 	// joinDelay is how long Kafka takes to add a replica to the ISR once it has caught up.
 	joinDelay = 50 * time.Millisecond
@@ -91,7 +91,8 @@ func (c *cluster) nextEvent(to time.Time) time.Time {
 		if f.caughtUp {
 			consider(f.joinAt)
 		} else if catchUpRate := f.rate - f.p.growth; f.rate > 0 && catchUpRate > 0 {
-			missing := float64(f.p.size) + f.p.partialByte - f.bytes
+			exactLeaderSize := float64(f.p.size) + f.p.partialByte
+			missing := exactLeaderSize - f.bytes
 			consider(c.after(missing / catchUpRate))
 		}
 	}
@@ -168,7 +169,7 @@ func (c *cluster) runDueEvents() {
 			}
 		}
 	}
-	for i := 0; i < len(c.lagging); i++ {
+	for i := 0; i < len(c.lagging); i++ { // joinISR can append to c.lagging.
 		f := c.lagging[i]
 		if !f.removed && f.caughtUp && !f.joinAt.After(c.now) {
 			c.joinISR(f)

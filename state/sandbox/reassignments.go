@@ -21,11 +21,11 @@ func alterReassignments(
 	c *call, req *kmsg.AlterPartitionAssignmentsRequest, resp *kmsg.AlterPartitionAssignmentsResponse,
 ) {
 	targets := map[*partition][]int32{}
-	entries := 0
+	entryNumber := 0
 	for i, t := range req.Topics {
 		for j, entry := range t.Partitions {
-			entries++
-			p, err := c.checkReassignment(t.Topic, entry, entries)
+			entryNumber++
+			p, err := c.checkReassignment(t.Topic, entry, entryNumber)
 			if err == nil {
 				targets[p] = entry.Replicas
 			}
@@ -58,7 +58,7 @@ func (c *call) checkReassignment(
 	switch {
 	case p == nil:
 		return nil, refuse(kerr.UnknownTopicOrPartition, "Unable to find partition %s:%d.", name, entry.Partition)
-	case entryNumber > maxEntries:
+	case entryNumber > maxEntries: // The request is too large. Only the entries past the limit are refused.
 		return nil, refuse(kerr.UnknownServerError, "")
 	case entry.Replicas == nil: // The entry cancels a move.
 		_, _, err := c.reverted(p)
@@ -88,7 +88,8 @@ func listReassignments(
 	}
 }
 
-// movesInFlight returns the partitions that are being reassigned, by topic and id.
+// movesInFlight returns the partitions that are being reassigned, sorted by topic and id. It first removes ended
+// moves and duplicates from c.moved. The result is c.moved itself, so the caller must not change it.
 func (c *cluster) movesInFlight() []*partition {
 	hasEnded := func(p *partition) bool {
 		isTopicDeleted := c.topics[p.topic.name] != p.topic

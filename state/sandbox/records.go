@@ -186,9 +186,9 @@ func listOffsets(c *call, req *kmsg.ListOffsetsRequest, resp *kmsg.ListOffsetsRe
 			case p.Timestamp == localStartOffset:
 				item.Offset = max(part.log.start, c.broker.dir(part).startsAt[part])
 			case p.Timestamp == latestOffset && req.ReplicaID == debuggingReplica:
-				item.Offset = c.logEnd(part)
+				item.Offset = c.advanceLogEnd(part)
 			case p.Timestamp == latestOffset:
-				item.Offset = c.highWatermark(part)
+				item.Offset = c.advanceHighWatermark(part)
 			default:
 				item.Offset, item.Timestamp = part.log.offsetAt(p.Timestamp, c.now)
 			}
@@ -220,7 +220,7 @@ func (c *cluster) deleteBefore(p *partition, offset int64) (int64, int16) {
 	if offset < 0 || offset > l.end {
 		return -1, kerr.OffsetOutOfRange.Code
 	}
-	// The offsets [l.start-l.remote, l.start) are only in tiered storage. Drop the part of that range before offset.
+	// The local log begins at l.start, and the tiered records lie before it. Keep only those from offset on.
 	maxRemoteLeft := max(0, l.start-offset)
 	l.remote = min(l.remote, maxRemoteLeft)
 	if offset > l.start {
@@ -241,8 +241,8 @@ func (c *cluster) deleteBefore(p *partition, offset int64) (int64, int16) {
 
 // trimLaggingFollowers limits the size of each follower to maxBytes, unless the follower has caught up.
 //
-// Afterwards, a follower's whole size counts as being on its disk, even tiered bytes that it has skipped. For example,
-// a follower with 100 bytes, 30 of them skipped, uses 70 bytes of disk. With a maxBytes of 80, it then uses 80.
+// It also forgets which of the follower's bytes are only in tiered storage. All bytes that the follower keeps then
+// count as being on its disk, so its disk use can rise.
 func (c *cluster) trimLaggingFollowers(p *partition, maxBytes int64) {
 	for _, f := range p.followers {
 		if f.caughtUp {
@@ -251,6 +251,7 @@ func (c *cluster) trimLaggingFollowers(p *partition, maxBytes int64) {
 		kept := min(f.bytes, float64(maxBytes))
 		c.useDisk(p, f.broker, kept-f.bytes)
 		f.bytes = kept
+		// Count the skipped bytes as local from now on.
 		c.useDisk(p, f.broker, f.skipped)
 		f.skipped = 0
 	}
@@ -263,6 +264,7 @@ const recordBytes = 1000
 // log holds a partition's offsets and the batches that were really produced. If bytes were added
 // without records, consumers meet a gap in the offsets, as they do in a compacted topic.
 type log struct {
+	// start is the first offset on the broker's disk, and end is the offset of the next record.
 	start, end int64
 	// remote is the number of records before start, which are only in tiered storage.
 	remote int64
@@ -336,15 +338,18 @@ func (l *log) offsetAt(timestamp int64, now time.Time) (offset, recordTime int64
 	case newest:
 		return l.newestRecord(now)
 	}
-	offset, recordTime = l.simulatedOffsetAt(timestamp, now)
+	// Both a simulated record and a stored record can match. The lower offset wins.
+	simulatedOffset, simulatedTime := l.simulatedOffsetAt(timestamp, now)
 	for _, b := range l.batches {
 		storedOffset, storedTime := b.offsetAt(timestamp, l.start)
-		precedesSimulated := offset < 0 || storedOffset < offset
-		if storedOffset >= 0 && precedesSimulated {
+		if storedOffset < 0 {
+			continue
+		}
+		if simulatedOffset < 0 || storedOffset < simulatedOffset {
 			return storedOffset, storedTime
 		}
 	}
-	return offset, recordTime
+	return simulatedOffset, simulatedTime
 }
 
 // newestRecord returns the last offset and the highest timestamp, or -1 for an empty log. If no record
@@ -353,8 +358,8 @@ func (l *log) newestRecord(now time.Time) (offset, recordTime int64) {
 	if l.start == l.end {
 		return -1, -1
 	}
-	// The log does not store its highest timestamp. So search from 1970 to tomorrow for the first millisecond at which
-	// offsetAt finds no record. The newest record is one millisecond older.
+	// The log does not store its highest timestamp. A binary search finds the first millisecond that is after all
+	// records. The highest timestamp is the millisecond before that.
 	isAfterAll := func(timestamp int) bool {
 		at, _ := l.offsetAt(int64(timestamp), now)
 		return at < 0

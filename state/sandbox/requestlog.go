@@ -31,7 +31,7 @@ type Request struct {
 // maxLogged is how many of the latest requests the log always keeps. At twice that number, it drops the older half.
 const maxLogged = 20_000
 
-// logRequest adds a request to those that Requests returns.
+// logRequest adds a request to those that Requests returns. The caller must hold the sandbox's lock.
 func (s *Sandbox) logRequest(c *cluster, broker int32, r received) {
 	entry := Request{At: c.now, Broker: state.BrokerID(broker), Key: r.key, Writes: IsWrite(r.request), Message: r.request}
 	if r.key == kmsg.Produce.Int16() {

@@ -37,7 +37,8 @@ func encodeError(err error) (code int16, message *string) {
 func answerTo(r kmsg.Request, code int16) kmsg.Response {
 	resp := r.ResponseKind()
 	mirror(reflect.ValueOf(r).Elem(), reflect.ValueOf(resp).Elem(), code)
-	answerACLs(r, resp, code)
+	// In the following requests, mirror cannot match the items of the response to those of the request.
+	fillACLResults(r, resp, code)
 	if req, ok := r.(*kmsg.AlterReplicaLogDirsRequest); ok {
 		answerLogDirs(req, resp.(*kmsg.AlterReplicaLogDirsResponse), func(state.TopicPartition, string) int16 { return code })
 	}
@@ -105,8 +106,15 @@ func mirroredFields(req, resp reflect.Type) []mirroredField {
 		if name == "ErrorCode" {
 			fields = append(fields, mirroredField{to: i, isErrorCode: true})
 		}
-		for _, source := range []string{name, requestFieldFor[name]} {
-			if from, ok := req.FieldByName(source); ok && name != "UnknownTags" {
+		if name == "UnknownTags" {
+			continue
+		}
+		sources := []string{name}
+		if otherName, ok := requestFieldFor[name]; ok {
+			sources = append(sources, otherName)
+		}
+		for _, source := range sources {
+			if from, ok := req.FieldByName(source); ok {
 				fields = append(fields, mirroredField{from: from.Index[0], to: i})
 			}
 		}

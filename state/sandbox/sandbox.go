@@ -67,7 +67,7 @@ type Options struct {
 	// sync, including those that the move does not add.
 	Before43 bool
 
-	// Behaviors make the cluster differ from Apache Kafka. It also lacks what Snapshot.NotOffered lists.
+	// Behaviors make the cluster differ from Apache Kafka. The cluster also lacks what Snapshot.NotOffered lists.
 	Behaviors []Behavior
 
 	// Stalled lists partitions that start as if StallMove had been called. A replica that is out of sync in
@@ -128,8 +128,8 @@ func Start(o Options) (*Sandbox, error) {
 	}
 	s.disableRequests()
 	if o.Link == 0 {
-		const withoutCopies = 0
-		s.SetLink(s.WideLink(withoutCopies))
+		const copyRate = 0 // The default link is sized only for the traffic of clients.
+		s.SetLink(s.WideLink(copyRate))
 	}
 	s.loadGroups()
 	s.ctx, s.stop = context.WithCancel(context.Background())
@@ -174,8 +174,9 @@ func (s *Sandbox) listen(first string) error {
 	return nil
 }
 
-// reservePort returns both ends of a connection to a listener, or fewer after an error. While they are open, the
-// operating system does not hand out the port as a free port. So a stopped broker can restart on the same port.
+// reservePort keeps a listener's port reserved, so that a stopped broker can restart on it. It connects to the port,
+// because the operating system does not hand out a port that has an open connection.
+// It returns both ends of the connection, or fewer after an error.
 func reservePort(l net.Listener) []net.Conn {
 	client, err := net.Dial("tcp", l.Addr().String())
 	if err != nil {

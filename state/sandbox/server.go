@@ -97,7 +97,7 @@ func parse(raw []byte) (received, error) {
 		return r, fmt.Errorf("key %d is not served", r.key)
 	}
 	if r.version < a.min || r.version > a.max {
-		return r, b.Complete()
+		return r, b.Complete() // Complete fails if the header was too short.
 	}
 	r.request = kmsg.RequestForKey(r.key)
 	r.request.SetVersion(r.version)
@@ -145,7 +145,7 @@ func (s *Sandbox) answer(broker int32, host string, raw []byte) (answer []byte, 
 	if fault.NoRequest {
 		return nil, false
 	}
-	// The response starts with the fault's error code in every item. Without such a code, the handler fills it in.
+	// If the fault has an error code, every item of the response gets that code, and the handler does not run.
 	resp := answerTo(r.request, fault.Code)
 	if fault.Code == 0 {
 		c := &call{cluster: s.cluster, sandbox: s, broker: s.cluster.byID[broker], client: r.client, host: host}

@@ -53,7 +53,7 @@ func (s *Sandbox) Snapshot() *state.Snapshot {
 		ClusterID:    c.id,
 		Access:       c.accessState(),
 		TakenAt:      c.now.UTC(),
-		MinISRCapped: new(c.Snapshot.CapsMinISR()),
+		MinISRCapped: new(c.Options.Snapshot.CapsMinISR()),
 	}
 	out.Values = c.valuesState()
 	for _, b := range c.brokers {

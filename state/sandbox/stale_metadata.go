@@ -23,14 +23,17 @@ type outdatedMetadata struct {
 // answerTo fills a response from the frozen metadata. If all is false, it returns only the requested topics, which
 // resp already lists.
 func (old *outdatedMetadata) answerTo(all bool, resp *kmsg.MetadataResponse) {
-	version := resp.Version
-	wanted := resp.Topics
-	*resp = old.answer
-	resp.Version = version
-	if all {
-		return
+	answer := old.answer
+	answer.Version = resp.Version
+	if !all {
+		old.fillTopics(resp.Topics)
+		answer.Topics = resp.Topics
 	}
-	resp.Topics = wanted
+	*resp = answer
+}
+
+// fillTopics replaces each wanted topic with its frozen metadata. An unknown topic gets an error code instead.
+func (old *outdatedMetadata) fillTopics(wanted []kmsg.MetadataResponseTopic) {
 	for i := range wanted {
 		wanted[i].ErrorCode = kerr.UnknownTopicOrPartition.Code // A matching topic overwrites this error.
 		for _, t := range old.answer.Topics {

@@ -11,8 +11,8 @@ import (
 // This file simulates tiered storage. The sandbox uploads nothing, but keeps the remote offsets of its snapshot.
 //
 // A new replica can skip the oldest bytes of a partition, because they are already in tiered storage. The snapshot
-// gives their number in state.Partition.Skipped. As in Kafka, the replica reports a smaller size at first. It reaches
-// the size of the other replicas once retention has deleted the skipped records from them.
+// gives their number in state.Partition.Skipped. As in Kafka, the replica reports a smaller size at first. The sizes
+// become equal once retention has deleted the skipped records from the other replicas.
 //
 // The sandbox reserves the full size on the disk as soon as the replica catches up. Sandbox.Snapshot and the disk
 // overflow check count the reserved bytes, so a test notices a disk that would fill later.
@@ -52,7 +52,7 @@ func (c *cluster) reserveSkipped(f *follower) {
 	if d.startsAt == nil {
 		d.startsAt = map[*partition]int64{}
 	}
-	f.p.applyTurnover(c.now)
+	f.p.applyTurnover(c.now) // firstUntiered needs the current offsets.
 	d.startsAt[f.p] = f.p.firstUntiered()
 	d.used += f.skipped
 	f.skipped = 0
@@ -73,7 +73,7 @@ func (d *logDir) skippedBytes(p *partition) int64 {
 func (d *logDir) reportedFree(now time.Time) int64 {
 	free, known := d.free()
 	for p := range d.startsAt {
-		p.applyTurnover(now)
+		p.applyTurnover(now) // skippedBytes needs the current offsets.
 		if known {
 			free += d.skippedBytes(p)
 		}
@@ -108,6 +108,10 @@ func (c *cluster) waitsForLocalRecord(f *follower) bool {
 	if !hasOnlyRemoteRecords || !slices.Contains(p.adding, f.broker) {
 		return false
 	}
-	settings := c.brokerSettings(c.byID[f.broker], state.SkipTieredConfig) // The first one is in effect.
-	return len(settings) > 0 && strings.EqualFold(settings[0].value, "true")
+	settings := c.brokerSettings(c.byID[f.broker], state.SkipTieredConfig)
+	if len(settings) == 0 {
+		return false
+	}
+	effective := settings[0]
+	return strings.EqualFold(effective.value, "true")
 }

@@ -88,11 +88,12 @@ func (c *call) assignNewTopic(t *kmsg.CreateTopicsRequestTopic, partitionsInRequ
 	if err := c.checkCombination(&topic{}, overrides); err != nil {
 		return nil, err
 	}
+	// A request has a number of partitions, or an assignment, or neither. The default is one partition.
 	*partitionsInRequest += max(int(t.NumPartitions), len(t.ReplicaAssignment), 1)
 	if *partitionsInRequest > maxEntries {
 		return nil, refuse(kerr.PolicyViolation, "Excessively large number of partitions per request.")
 	}
-	effective, err := c.hostedTopic(*t) // Options.Behaviors can drop the assignment, or change the replication factor.
+	effective, err := c.applyBehaviors(*t) // Options.Behaviors can drop the assignment, or change the replication factor.
 	switch {
 	case err != nil:
 		return nil, err
@@ -322,8 +323,10 @@ func (c *cluster) autoAssign(t *topic, count, rf int) ([][]int32, error) {
 	for i := range assignments {
 		partitionID := len(t.partitions) + i
 		for replica := range rf {
-			at := (partitionID + replica) % len(live)
-			if rf > len(live) {
+			var at int
+			if rf <= len(live) {
+				at = (partitionID + replica) % len(live)
+			} else {
 				at = replica // Every partition gets all live brokers, and then the same fenced ones.
 			}
 			assignments[i] = append(assignments[i], order[at].id)

@@ -24,8 +24,8 @@ func (c *cluster) withProducers() iter.Seq[*partition] {
 			}
 		}
 		for _, p := range c.growing {
-			if p.turnover != 0 {
-				continue // The loop over c.steady has already handled this partition.
+			if isAlsoSteady := p.turnover != 0; isAlsoSteady {
+				continue // The first loop has handled this partition.
 			}
 			if p.leader >= 0 && !yield(p) {
 				return
@@ -53,8 +53,8 @@ func (p *partition) timeToTurnOver(bytes float64) time.Duration {
 }
 
 // span is a period in which simulated producers wrote at one rate. It gives their records
-// timestamps. A lookup by time does not find records outside of all spans, such as those of a
-// snapshot without rates.
+// timestamps. A lookup by time finds only records that are in a span. The records of a snapshot
+// without rates are in no span.
 type span struct {
 	// The span covers the offsets [first, end) and the times [from, to]. Both upper bounds are zero until the span has
 	// ended.
@@ -96,7 +96,7 @@ func (p *partition) startTurnover(from *state.Partition, now time.Time) {
 func (l *log) simulatedOffsetAt(timestamp int64, now time.Time) (offset, recordTime int64) {
 	wallClock := time.Now().Round(0) // Round(0) drops the monotonic reading.
 	clusterAhead := now.Sub(wallClock)
-	since := time.UnixMilli(timestamp).Add(clusterAhead)
+	since := time.UnixMilli(timestamp).Add(clusterAhead) // This is the timestamp on the cluster's clock.
 	for _, s := range l.spans {
 		if s.to.IsZero() { // The span is still open, so it reaches up to the present.
 			s.end, s.to = l.end, now
@@ -111,7 +111,9 @@ func (l *log) simulatedOffsetAt(timestamp int64, now time.Time) (offset, recordT
 		offset = max(l.start, s.first+olderRecords)
 		if offset < min(s.end, l.end) {
 			intoSpan := time.Duration(float64(offset-s.first) * nanosPerRecord)
-			return offset, s.from.Add(intoSpan - clusterAhead).UnixMilli()
+			onClusterClock := s.from.Add(intoSpan)
+			onWallClock := onClusterClock.Add(-clusterAhead)
+			return offset, onWallClock.UnixMilli()
 		}
 	}
 	return -1, -1

@@ -19,8 +19,8 @@ import (
 
 // valueAPIs are the requests for plain values.
 var valueAPIs = []api{
-	{key: kmsg.DescribeClientQuotas, min: 0, max: 1, handle: on(describeQuotas)},
-	{key: kmsg.AlterClientQuotas, min: 0, max: 1, handle: on(alterQuotas), writes: true},
+	{key: kmsg.DescribeClientQuotas, min: 0, max: 1, handle: adapt(describeQuotas)},
+	{key: kmsg.AlterClientQuotas, min: 0, max: 1, handle: adapt(alterQuotas), writes: true},
 }
 
 // ValueWrites returns the changes of plain values that a request asks for, one for each of its
@@ -52,7 +52,7 @@ func ValueWrites(request kmsg.Request) (writes []state.AlterValues) {
 func (c *cluster) loadValues(s *state.Snapshot) {
 	defaults := state.Entity{Block: state.BrokerDefaults.Block}
 	if _, known := s.ValuesOf(defaults); known {
-		// The snapshot's own list of defaults replaces those that were derived from its brokers and topics.
+		// Remove the defaults that were derived from brokers and topics. The loop below adds the snapshot's own defaults.
 		isKnownKey := func(key, _ string) bool { return state.BrokerDefaults.Key(key) != nil }
 		maps.DeleteFunc(c.defaults, isKnownKey)
 	}
@@ -161,6 +161,7 @@ func matchesQuota(filter *kmsg.DescribeClientQuotasRequest, entity state.QuotaEn
 	return !filter.Strict || len(entity) == len(filter.Components)
 }
 
+// alterQuotas changes quotas. resp already has one entry for each entry of the request.
 func alterQuotas(c *call, req *kmsg.AlterClientQuotasRequest, resp *kmsg.AlterClientQuotasResponse) {
 	for i, w := range ValueWrites(req) {
 		err := cmp.Or(c.valuesError(state.Quotas), checkQuota(w))
@@ -183,9 +184,10 @@ func checkQuota(w state.AlterValues) error {
 	}
 	for _, change := range w.Changes {
 		key := state.Quotas.Key(change.Name)
-		// An address can have only the connection rate, and no other entity can have that.
-		isAddressKey := key != nil && key.Name == state.ConnectionRate
-		if key == nil || isAddressKey != isAddress {
+		// The connection rate is the only quota of an IP address, and only IP addresses have it.
+		isConnectionRate := key != nil && key.Name == state.ConnectionRate
+		fitsEntity := (isAddress && isConnectionRate) || (!isAddress && !isConnectionRate)
+		if key == nil || !fitsEntity {
 			return refuse(kerr.InvalidRequest, "Invalid configuration key %s", change.Name)
 		}
 		if change.Value == nil {

@@ -42,7 +42,7 @@ func (c *cluster) writeDelay(p *partition) time.Duration {
 	}
 	for _, f := range p.followers {
 		if c.waitsFor(f) {
-			returnedAt := c.byID[f.broker].changedAt
+			returnedAt := c.byID[f.broker].changedAt // This broker is up, so changedAt is when it was unfenced.
 			worstFollower = max(worstFollower, c.now.Sub(returnedAt))
 		}
 	}
@@ -53,14 +53,15 @@ func (c *cluster) writeDelay(p *partition) time.Duration {
 // again, and was in sync within maxReplicaLag, as in Kafka's Partition.maybeIncrementLeaderHW. A
 // throttle that slows such a follower therefore stops the writes.
 func (c *cluster) waitsFor(f *follower) bool {
-	return !f.caughtUp && c.now.Sub(f.inSyncAt) < maxReplicaLag && c.canCopy(f)
+	return !f.caughtUp && c.now.Sub(f.leftISRAt) < maxReplicaLag && c.canCopy(f)
 }
 
-// highWatermark returns the offset up to which all replicas in sync have a partition's records.
-// It trails the log end by what the simulated producers write during the write delay. As in Kafka,
-// a leader that waits for no follower commits at once, however full its link is.
-// The method also updates p.committed, and drops the committed writes from p.pending.
-func (c *cluster) highWatermark(p *partition) int64 {
+// advanceHighWatermark commits the writes that have waited long enough, and drops them from p.pending. It returns
+// the high watermark: the offset up to which all replicas in sync have a partition's records.
+//
+// That offset trails the log end by what the simulated producers write during the write delay.
+// As in Kafka, a leader that waits for no follower commits at once, however full its link is.
+func (c *cluster) advanceHighWatermark(p *partition) int64 {
 	p.applyTurnover(c.now)
 	var delay time.Duration
 	isLeaderAlone := len(p.isr) < 2 && !slices.ContainsFunc(p.followers, c.waitsFor)
@@ -69,25 +70,24 @@ func (c *cluster) highWatermark(p *partition) int64 {
 	}
 	waitingRecords := int64(p.writeRate() * delay.Seconds() / float64(p.log.bytesPerRecord()))
 	committed := p.log.end - waitingRecords
-	// Correct that estimate with the pending writes, whose times are known. A write is committed once it is as old as
-	// the delay. The high watermark must stay below the end of any younger write.
+	// That is only an estimate. The pending writes have exact times: each is committed once it is as old as the delay.
 	for len(p.pending) > 0 && c.now.Sub(p.pending[0].at) >= delay {
 		committed = max(committed, p.pending[0].end)
 		p.pending = p.pending[1:]
 	}
 	if len(p.pending) > 0 {
-		committed = min(committed, p.pending[0].end-1)
+		firstUncommitted := p.pending[0].end - 1 // This is the offset of the oldest record that still waits.
+		committed = min(committed, firstUncommitted)
 	}
 	committed = max(committed, p.committed) // A longer delay does not take back what was committed.
 	p.committed = min(max(committed, p.log.start), p.log.end)
 	return p.committed
 }
 
-// logEnd returns the offset after a partition's last record. It first lets the partition's
-// producers write one more record, so that a client can measure the whole write delay even if the
-// producers are slow.
-func (c *cluster) logEnd(p *partition) int64 {
-	c.highWatermark(p) // This drops the committed writes from p.pending.
+// advanceLogEnd lets a partition's producers write one more record, and returns the offset after the last record.
+// The extra record lets a client measure the whole write delay even if the producers are slow.
+func (c *cluster) advanceLogEnd(p *partition) int64 {
+	c.advanceHighWatermark(p)
 	if p.writeRate() > 0 {
 		p.log.end++
 		p.pending = append(p.pending, write{end: p.log.end, at: c.now})

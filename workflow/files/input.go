@@ -69,7 +69,8 @@ func Open(file, what, create string) (*os.File, error) {
 }
 
 // HCLFiles returns the paths of the *.hcl files in a directory and in its subfolders, except hidden ones. For a
-// file it returns the file itself. A link that leads out of the directory is an error.
+// file it returns the file itself. A *.hcl link in the directory itself is an error if it leads out of the
+// directory. Links in subfolders are left out.
 func HCLFiles(target string) ([]string, error) {
 	info, err := os.Stat(target)
 	if errors.Is(err, os.ErrNotExist) {
@@ -78,11 +79,14 @@ func HCLFiles(target string) ([]string, error) {
 	if err != nil {
 		return nil, diag.Fail("Cannot read "+strconv.Quote(target), "%v.", errors.Unwrap(err))
 	}
-	dir, names := filepath.Dir(target), []string{filepath.Base(target)}
+	var dir string
+	var names []string
 	if info.IsDir() {
 		dir = target
 		names, _ = hclfile.List(hclfile.Disk(dir)) // A directory that cannot be read is reported below as having no files.
 		names = append(names, hclfile.ListSubfolders(hclfile.Disk(dir)).Files...)
+	} else {
+		dir, names = filepath.Dir(target), []string{filepath.Base(target)}
 	}
 	if len(names) == 0 {
 		return nil, diag.Fail("No *.hcl files in "+strconv.Quote(target), "To create a configuration, run `ballast init`.")

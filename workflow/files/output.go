@@ -156,7 +156,8 @@ func replaceFile(file string, mode os.FileMode, encode func(io.Writer) error) er
 	return state.ReplaceFile(file, mode, encode)
 }
 
-// Rewrite replaces the text of a file, and keeps its permissions. If it fails, the old text stays.
+// Rewrite replaces the text of a file, and keeps its permissions as far as the umask allows. If it fails, the
+// old text stays.
 func Rewrite(file string, text []byte) error {
 	info, err := os.Stat(file)
 	if err == nil {

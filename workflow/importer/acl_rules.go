@@ -17,8 +17,8 @@ import (
 // This file writes the allow and deny blocks inside a principal block. They hold the ACLs that
 // attributes such as "writes" and "reads" cannot express.
 
-// withoutAttribute returns the ACLs that no attribute of a principal block can express.
-func withoutAttribute(acls []state.ACL) []state.ACL {
+// aclsNeedingRules returns the ACLs that no attribute of a principal block can express.
+func aclsNeedingRules(acls []state.ACL) []state.ACL {
 	return slices.DeleteFunc(slices.Clone(acls), func(acl state.ACL) bool { return config.AttributeOf(acl) != "" })
 }
 
@@ -80,9 +80,10 @@ func (r aclRule) attributes() []edit {
 func (r aclRule) similarity(b *hclsyntax.Block) int {
 	shared := func(attribute string, ofRule []string) (count int) {
 		if a := b.Body.Attributes[attribute]; a != nil {
-			value, _ := a.Expr.Value(nil)
-			for _, v := range cty.DeepValues(value) {
-				if slices.ContainsFunc(stringList(ofRule).AsValueSlice(), v.RawEquals) {
+			ofBlock, _ := a.Expr.Value(nil)
+			for _, entry := range cty.DeepValues(ofBlock) {
+				equalsEntry := func(s string) bool { return entry.RawEquals(cty.StringVal(s)) }
+				if slices.ContainsFunc(ofRule, equalsEntry) {
 					count++
 				}
 			}
@@ -129,8 +130,8 @@ func joinRules(rules []aclRule, list int) (joined []aclRule) {
 	return joined
 }
 
-// An edit with one of these paths changes allow and deny blocks instead of an attribute. The paths
-// are phrases because warnings quote them.
+// The path of an edit usually names an attribute. These two special paths mark an edit that adds or replaces
+// allow and deny blocks. They are English phrases, because warnings print the path.
 const (
 	addedRules    = "more allow and deny blocks"
 	replacedRules = "the allow and deny blocks"
@@ -148,7 +149,7 @@ func (e edit) applyRules(text string, block *hclsyntax.Block) (edited string, ob
 	for _, inner := range slices.Backward(block.Body.Blocks) {
 		for _, a := range inner.Body.Attributes {
 			if !isLiteral(a.Expr) {
-				return "", inner.Body.Attributes["resources"]
+				return "", inner.Body.Attributes["resources"] // This attribute stands for the whole block.
 			}
 		}
 		similarities := lists.Map(rules, func(r aclRule) int { return r.similarity(inner) })

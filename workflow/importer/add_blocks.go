@@ -21,8 +21,8 @@ import (
 
 // This file adds blocks for what the configuration does not declare.
 
-// addBlocks adds the missing blocks of all kinds. The blocks of a team go into its folder. With
-// Options.Update, a block is added only to replace a shared block that no longer fits the cluster.
+// addBlocks adds the missing blocks of all kinds. The blocks of a team go into its folder.
+// With Options.Update, it adds no topic blocks.
 func (im *importer) addBlocks() {
 	var added []newBlock
 	if !im.options.Update {
@@ -54,8 +54,8 @@ func (im *importer) sharedFile() string {
 func (im *importer) topicBlocks() (added []newBlock) {
 	d := im.desired()
 	topics, skipped := im.undeclaredTopics()
-	globs := lists.Map(skipped, func(s Skipped) string { return s.Glob })
-	expected := without(lists.SortedUnique(globs), "") // Only the topics of applications have a glob.
+	ofApplications := lists.Filter(skipped, func(s Skipped) bool { return s.Glob != "" })
+	expected := lists.SortedUnique(lists.Map(ofApplications, func(s Skipped) string { return s.Glob }))
 	hasUnmanagedBlock := d.Unmanaged.Source.File != ""
 	switch {
 	case len(expected) > 0 && !hasUnmanagedBlock:
@@ -86,9 +86,14 @@ func (im *importer) warnOfLateTeams() {
 		if team == "" || isInNewFile {
 			continue
 		}
-		isOldTeamFile := func(file string) bool { return strings.HasPrefix(file, folderOf(team)) && !im.created[file] }
-		isInTopFolder := !strings.HasPrefix(t.Source.File, folderOf(team))
-		if isInTopFolder && !slices.ContainsFunc(d.Files, isOldTeamFile) {
+		isInTeamFolder := func(file string) bool { return strings.HasPrefix(file, folderOf(team)) }
+		if isInTeamFolder(t.Source.File) {
+			continue
+		}
+		teamHadFilesBeforeImport := slices.ContainsFunc(d.Files, func(file string) bool {
+			return isInTeamFolder(file) && !im.created[file]
+		})
+		if !teamHadFilesBeforeImport {
 			lateTeams[team] = true
 			filesToEdit[t.Source.File] = true
 		}

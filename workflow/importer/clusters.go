@@ -14,8 +14,8 @@ import (
 )
 
 // This file writes the clusters attribute, which says in which clusters a block exists. The imported cluster
-// is added to each block that fits it, and removed from each block that does not. addBlocks then writes
-// separate blocks for whatever the cluster has that is no longer declared for it.
+// is added to each block that fits it, and removed from each block that does not. A removal can leave a
+// topic or another resource of the cluster undeclared. addBlocks then writes a separate block for that resource.
 
 // declaration is one thing that a block declares, together with whether the imported cluster has it. A block
 // with for_each has several.
@@ -69,7 +69,8 @@ func (im *importer) addCluster(c config.Cluster) {
 	for _, b := range im.blocks() {
 		// Some types of blocks require the clusters attribute as soon as there are two clusters.
 		nowNeedsClusters := schema.NeedsClusters(b.Type) && isSecondCluster
-		couldHarm := b.Type == "balance" || nowNeedsClusters
+		// A balance block never requires the attribute, but it would move the replicas of the new cluster.
+		couldHarm := nowNeedsClusters || b.Type == "balance"
 		isForAllClusters := b.Body.Attributes["clusters"] == nil
 		if !isFirstCluster && couldHarm && isForAllClusters {
 			edited[b] = im.editedText(b, []edit{{path: "clusters", value: stringList(existing)}})
@@ -96,10 +97,11 @@ func (im *importer) addClusterID() {
 func (im *importer) shareBlocksOf(others []*config.Desired) {
 	isDeclared := map[string]bool{}
 	for _, own := range im.declarations(im.desired()) {
+		if own.fit == doesNotFit {
+			continue
+		}
 		for _, key := range own.keys {
-			if own.fit != doesNotFit {
-				isDeclared[key] = true
-			}
+			isDeclared[key] = true
 		}
 	}
 	edits := map[*block][]edit{}
@@ -132,9 +134,11 @@ func (im *importer) excludeBlocks() {
 		has := func(f fit) bool {
 			return slices.ContainsFunc(instances, func(d declaration) bool { return d.fit == f })
 		}
-		excludesCluster := has(doesNotFit)
+		var excludesCluster bool
 		if has(unknownFit) { // One unknown instance makes the fit of the whole block unknown.
 			excludesCluster = im.isAddingCluster()
+		} else {
+			excludesCluster = has(doesNotFit)
 		}
 		b := im.blockAt(instances[0].at)
 		if excludesCluster {
@@ -145,7 +149,7 @@ func (im *importer) excludeBlocks() {
 }
 
 // exclusionEdits returns the edit that removes the imported cluster from a block. A block that is for this cluster
-// alone gets no edit: where it differs from the cluster, it declares a change that has not been applied yet.
+// alone gets no edit. Such a block is taken to declare a change that has not been applied yet.
 func (im *importer) exclusionEdits(b *block) []edit {
 	names, isKnown := im.clustersOf(b)
 	if !isKnown {

@@ -58,33 +58,32 @@ func (t tally) mostCommon() (value cty.Value, count int) {
 // and false.
 func (t tally) usual(path string) (value cty.Value, isDecided bool) {
 	value, count := t.mostCommon()
-	majority := len(t.votes)/2 + 1
-	needed := max(2, majority) // A single topic does not set a default.
-	if slices.Contains(usualPaths, path) {
-		needed = min(needed, minPlurality)
-	}
+	minVotes := 2 // A single topic does not set a default.
 	if path == "partitions" && t.current.IsNull() {
-		needed = max(needed, minForPartitions)
+		minVotes = minForPartitions
 	}
-	if count < needed {
-		return t.current, false
+	hasMajority := count > len(t.votes)/2
+	hasPlurality := slices.Contains(usualPaths, path) && count >= minPlurality
+	if count >= minVotes && (hasMajority || hasPlurality) {
+		return value, true
 	}
-	return value, true
+	return t.current, false
+}
+
+// isValuePath reports whether a path names the partitions, the replication factor or a config.
+func isValuePath(path string) bool {
+	return slices.Contains(usualPaths, path) || strings.HasPrefix(path, "config.")
 }
 
 // declaredValue returns the partitions, the replication factor or a config, as an import would write it.
-//
-// For other paths, such as "replicas.racks", a vote only needs a value that means "keep what is declared".
-// declaredValue returns the text of the path for that purpose.
+// The path must satisfy isValuePath.
 func declaredValue(t *config.Topic, path string) cty.Value {
-	key, isConfig := strings.CutPrefix(path, "config.")
+	key := strings.TrimPrefix(path, "config.")
 	switch {
 	case path == "partitions":
 		return number(t.Partitions)
 	case path == "replication_factor":
 		return number(t.ReplicationFactor)
-	case !isConfig:
-		return cty.StringVal(path)
 	case t.Config[key] == "":
 		return null
 	default:
@@ -92,20 +91,31 @@ func declaredValue(t *config.Topic, path string) cty.Value {
 	}
 }
 
+// voteToKeep returns the vote that leaves a default as it is. For a value path, that is the declared value.
+// Other defaults, such as "replicas.racks", get a placeholder. usualValues drops it, so it never reaches a file.
+func voteToKeep(defaults *config.Topic, path string) cty.Value {
+	if isValuePath(path) {
+		return declaredValue(defaults, path)
+	}
+	return cty.StringVal(path)
+}
+
 // tallyOf collects the votes on one value of the unnamed defaults block. The keys of edits are topic names.
 //
-// Each topic that inherits the value votes. For usualPaths, new topics and topics with their own value vote, too,
-// unless a named defaults block sets the value for them. A new topic votes for its live value. A declared topic
-// votes for the value of its edit, or for the current default if it needs no edit.
+// A declared topic votes for the value of its edit, or for the current default if it needs no edit. An added topic
+// votes for its live value.
 func (im *importer) tallyOf(path string, edits map[string][]edit, added []*importedTopic) tally {
 	d := im.desired()
-	t := tally{current: declaredValue(&d.Defaults, path)}
-	// Lines says where a value is declared, so a value that is inherited from this default has the same line.
-	defaultLine := d.Defaults.Lines[path]
-	canInherit := func(topic string) bool {
+	t := tally{current: voteToKeep(&d.Defaults, path)}
+	// An inherited value keeps the source line of its default. If neither is set, both lines are zero.
+	inheritsDefault := func(topic *config.Topic) bool { return topic.Lines[path] == d.Defaults.Lines[path] }
+	// couldInherit is false if a named defaults block sets the value for the topic.
+	couldInherit := func(topic string) bool {
 		defaults, _ := d.DefaultsOf(topic)
-		return slices.Contains(usualPaths, path) && defaults.Lines[path] == defaultLine
+		return inheritsDefault(&defaults)
 	}
+	// On a usual path, all topics that could inherit the default vote. On other paths, only those that do inherit it.
+	isUsualPath := slices.Contains(usualPaths, path)
 	voteOf := func(topic string) cty.Value {
 		for _, e := range edits[topic] {
 			if e.path == path {
@@ -115,14 +125,13 @@ func (im *importer) tallyOf(path string, edits map[string][]edit, added []*impor
 		return t.current
 	}
 	for _, topic := range d.Topics {
-		inherits := topic.Lines[path] == defaultLine
-		if inherits || canInherit(topic.Name) {
+		if inheritsDefault(&topic) || (isUsualPath && couldInherit(topic.Name)) {
 			t.votes = append(t.votes, voteOf(topic.Name))
 		}
 	}
 	for _, topic := range added {
 		isIgnoredMinISR := path == minISRPath && wildcard.MatchAny(topic.ignored, state.MinISRConfig)
-		if canInherit(topic.name) && !isIgnoredMinISR {
+		if isUsualPath && couldInherit(topic.name) && !isIgnoredMinISR {
 			live := config.Topic{Partitions: topic.partitions, ReplicationFactor: topic.replicationFactor, Config: topic.config}
 			t.votes = append(t.votes, declaredValue(&live, path))
 		}
@@ -132,6 +141,11 @@ func (im *importer) tallyOf(path string, edits map[string][]edit, added []*impor
 
 // usualValues returns the defaults that should change for the imported cluster, by path. The argument has the
 // edits that each declared topic would otherwise need.
+//
+// Each step can overrule the steps before it:
+//  1. The topics vote on each value.
+//  2. If a replication factor is needed and the vote has decided none, the starter factor is used.
+//  3. correctReplication makes the replication factor and the min ISR suit the cluster.
 func (im *importer) usualValues(edits map[string][]edit) map[string]cty.Value {
 	d := im.desired()
 	added, _ := im.undeclaredTopics()
@@ -141,23 +155,25 @@ func (im *importer) usualValues(edits map[string][]edit) map[string]cty.Value {
 		values[path], isDecided[path] = im.tallyOf(path, edits, added).usual(path)
 	}
 
-	// New topics need a replication factor, even if the cluster has too few topics for a vote.
-	lacksDefaults := d.Defaults.Source.File == ""
 	// A cluster that is added later should not simply inherit a default replication factor of 1.
 	inheritsFactorOne := im.isAddingCluster() && d.Defaults.ReplicationFactor == 1
-	needsFactor := lacksDefaults || inheritsFactorOne
+	// New topics need a replication factor, even if the cluster has too few topics for a vote.
+	needsFactor := !hasDefaultsBlock(d) || inheritsFactorOne
 	if needsFactor && !isDecided["replication_factor"] {
 		im.setStarterReplication(values, added)
 	}
 	im.correctReplication(values, edits, added)
 
-	isUnchanged := func(path string, v cty.Value) bool { return v.RawEquals(declaredValue(&d.Defaults, path)) }
+	isUnchanged := func(path string, v cty.Value) bool { return v.RawEquals(voteToKeep(&d.Defaults, path)) }
 	maps.DeleteFunc(values, isUnchanged)
 	return values
 }
 
+// hasDefaultsBlock reports whether a configuration has an unnamed defaults block.
+func hasDefaultsBlock(d *config.Desired) bool { return d.Defaults.Source.File != "" }
+
 // setStarterReplication puts the replication factor of config.StarterReplication into values. Only an empty cluster
-// also gets the min ISR. If topics exist and set none, the cluster may not accept one.
+// also gets the min ISR. If topics exist without a min ISR, the reason can be that the cluster refuses that config.
 func (im *importer) setStarterReplication(values map[string]cty.Value, added []*importedTopic) {
 	d := im.desired()
 	factor, minISR := config.StarterReplication(d.Cluster, len(im.snapshot.Brokers))
@@ -173,10 +189,11 @@ func (im *importer) setStarterReplication(values map[string]cty.Value, added []*
 func (im *importer) correctReplication(values map[string]cty.Value, edits map[string][]edit, added []*importedTopic) {
 	d, brokers := im.desired(), len(im.snapshot.Brokers)
 
-	// A topic cannot have more replicas than the cluster has brokers. Lower such a default, unless the vote already has.
+	// A topic cannot have more replicas than the cluster has brokers.
 	knowsBrokers := brokers > 0 && !d.Cluster.Hosted
 	isDeclaredFactorTooHigh := knowsBrokers && d.Defaults.ReplicationFactor > brokers
-	if isDeclaredFactorTooHigh && intOf(values["replication_factor"]) > brokers {
+	isStillTooHighAfterVote := isDeclaredFactorTooHigh && intOf(values["replication_factor"]) > brokers
+	if isStillTooHighAfterVote {
 		mostCommon, _ := im.tallyOf("replication_factor", edits, added).mostCommon()
 		values["replication_factor"] = number(min(brokers, intOf(mostCommon)))
 	}
@@ -185,17 +202,17 @@ func (im *importer) correctReplication(values map[string]cty.Value, edits map[st
 		return // There is no default replication factor to compare the min ISR with.
 	}
 
-	// If this import chooses the replication factor, drop a min ISR that is higher than that factor.
-	lacksDefaults := d.Defaults.Source.File == ""
-	areFirstDefaults := lacksDefaults || im.isAddingCluster() // No defaults were chosen for this cluster yet.
-	choosesFactor := areFirstDefaults || isDeclaredFactorTooHigh
-	if choosesFactor && intOf(values[minISRPath]) > factor {
+	areFirstDefaults := !hasDefaultsBlock(d) || im.isAddingCluster() // No defaults were chosen for this cluster yet.
+
+	// A min ISR above the replication factor can never be met. Drop it if this import chooses the factor.
+	isMinISRTooHigh := intOf(values[minISRPath]) > factor
+	if isMinISRTooHigh && (areFirstDefaults || isDeclaredFactorTooHigh) {
 		values[minISRPath] = null
 	}
 
 	// A cluster's first defaults should allow writes while one broker is down. A factor of 2 with a min ISR of 2
 	// does not, so look for a better pair among the topics.
-	if areFirstDefaults && !im.survivesAStop(values) {
+	if areFirstDefaults && !im.survivesBrokerStop(values) {
 		maps.Copy(values, im.usualRedundancy(added))
 	}
 }
@@ -203,8 +220,8 @@ func (im *importer) correctReplication(values map[string]cty.Value, edits map[st
 // intOf returns a value as a whole number, or 0 if it is null or anything else.
 func intOf(v cty.Value) int { return topicconfig.IntValue(hclfile.ValueText(v)) }
 
-// survivesAStop reports whether a topic with the given values accepts writes while one broker is down.
-func (im *importer) survivesAStop(values map[string]cty.Value) bool {
+// survivesBrokerStop reports whether a topic with the given values accepts writes while one broker is down.
+func (im *importer) survivesBrokerStop(values map[string]cty.Value) bool {
 	factor := intOf(values["replication_factor"])
 	minISR := hclfile.ValueText(values[minISRPath])
 	if values[minISRPath].IsNull() {
@@ -231,7 +248,7 @@ func (im *importer) usualRedundancy(added []*importedTopic) (usual map[string]ct
 			"replication_factor": number(same[0].UsualFactor()),
 			minISRPath:           declaredValue(live, minISRPath),
 		}
-		if !im.survivesAStop(values) {
+		if !im.survivesBrokerStop(values) {
 			continue
 		}
 		surviving += len(same)
@@ -251,12 +268,12 @@ func (im *importer) addDefaults(others []*config.Desired) (added bool) {
 		return false
 	}
 	values := im.usualValues(nil)
-	// An import that finds no topic still writes defaults, as a start for an empty cluster. But if its globs match
-	// nothing, or it has no cluster block, a new file would hide from the user that nothing was imported.
 	topics, _ := im.undeclaredTopics()
 	coversWholeNamedCluster := im.options.Topics == nil && im.desired().Cluster.Name != ""
-	isPointless := len(topics) == 0 && !coversWholeNamedCluster
-	if len(values) == 0 || isPointless {
+	// Without topics, only the import of a whole cluster writes defaults, as a start for that empty cluster.
+	// In other cases, a new file would hide that nothing was imported.
+	wantsDefaults := len(topics) > 0 || coversWholeNamedCluster
+	if len(values) == 0 || !wantsDefaults {
 		return false
 	}
 	comments := []string{"The usual settings. An edit here changes every topic that does not state its own."}
@@ -271,7 +288,7 @@ func (im *importer) addDefaults(others []*config.Desired) (added bool) {
 // hasTopicsOrDefaults reports whether a configuration already has a defaults block, or has topics that a new
 // defaults block could change.
 func hasTopicsOrDefaults(d *config.Desired) bool {
-	return len(d.Topics)+len(d.Broken) > 0 || d.Defaults.Source.File != ""
+	return len(d.Topics)+len(d.Broken) > 0 || hasDefaultsBlock(d)
 }
 
 // editDefaults overrides the unnamed defaults block with the usual values of this cluster. A cluster with
@@ -281,16 +298,16 @@ func (im *importer) editDefaults(byTopic map[string][]edit) {
 	// An update leaves the defaults alone. So does an import of only some topics, unless it adds the cluster.
 	selectsSome := im.options.Topics != nil || im.team != nil
 	isPartial := im.options.Update || (selectsSome && !im.isAddingCluster())
-	lacksDefaults := d.Defaults.Source.File == ""
-	if lacksDefaults || !im.hasOtherClusters() || isPartial {
+	if !hasDefaultsBlock(d) || !im.hasOtherClusters() || isPartial {
 		return
 	}
 	b := im.blockAt(d.Defaults.Source)
 	// Turn off the placement rules of the defaults, but only if the block has an error in this cluster. For instance,
 	// a rule that names another cluster's site is an error even if no topic inherits it.
-	edits := placementEdits(&d.Defaults, config.SpreadDefault, replicasDiffer)
-	if len(edits) > 0 && !im.hasGeneralErrorIn(b) {
-		edits = nil
+	var edits []edit
+	turnOffRules := placementEdits(&d.Defaults, config.SpreadDefault, replicasDiffer)
+	if len(turnOffRules) > 0 && im.hasGeneralErrorIn(b) {
+		edits = turnOffRules
 	}
 	values := im.usualValues(byTopic)
 	for _, path := range slices.Sorted(maps.Keys(values)) {
@@ -310,105 +327,4 @@ func changedDefaults(before, after *config.Topic) (lines []string) {
 		}
 	}
 	return lines
-}
-
-// shortenOverrides rewrites the edited topic blocks so that they need fewer overrides. It changes no declared value.
-//
-// For example, a block has partitions = 12 for prod, and its "on" blocks for dev and test only repeat their
-// defaults. Afterwards, the block has only on "prod" { partitions = 12 }.
-func (im *importer) shortenOverrides(others []*config.Desired) {
-	clusters := append(slices.Clone(others), im.desired())
-	edits := map[*block][]edit{}
-	for _, b := range im.blocks() {
-		if !im.isEditedLiteralTopic(b) || commentsIn(b.text) != "" {
-			continue
-		}
-		names, _ := im.clustersOf(b)
-		hasBlock := func(d *config.Desired) bool { return slices.Contains(names, d.Cluster.Name) }
-		clustersWithBlock := lists.Filter(clusters, hasBlock)
-		paths := slices.Sorted(maps.Keys(hclfile.StatedValues(b.Block)))
-		slices.SortStableFunc(paths, func(x, y string) int { return attributeRank(x) - attributeRank(y) })
-		for _, path := range paths {
-			if isValuePath(path) {
-				edits[b] = append(edits[b], exceptionEdits(b, path, clustersWithBlock)...)
-			}
-		}
-	}
-	im.edit(edits)
-}
-
-// removeNeedlessNulls cleans up the "on" blocks of edited topics. It removes each null that has no value to undo.
-func (im *importer) removeNeedlessNulls(others []*config.Desired) {
-	edits := map[*block][]edit{}
-	for _, b := range im.blocks() {
-		if !im.isEditedLiteralTopic(b) {
-			continue
-		}
-		stated, overrides := hclfile.StatedValues(b.Block), hclfile.Overrides(b.Block)
-		for _, d := range append(slices.Clone(others), im.desired()) {
-			defaults, ambiguous := d.DefaultsOf(b.label())
-			for path, e := range overrides[d.Cluster.Name] {
-				value, _ := e.Value(nil) // It is a literal.
-				_, isInherited := defaults.Lines[path]
-				hasValueToUndo := stated[path] != nil || isInherited || slices.Contains(ambiguous, path)
-				if value.IsNull() && isValuePath(path) && !hasValueToUndo {
-					removal := edit{onCluster: d.Cluster.Name, path: path, value: null} // An edit to null deletes the line.
-					edits[b] = append(edits[b], removal)
-				}
-			}
-		}
-	}
-	im.edit(edits)
-}
-
-// isValuePath reports whether a path names the partitions, the replication factor or a config.
-func isValuePath(path string) bool {
-	return slices.Contains(usualPaths, path) || strings.HasPrefix(path, "config.")
-}
-
-func (im *importer) isEditedLiteralTopic(b *block) bool {
-	return b.Type == "topic" && im.changed["topic"][b.label()] && isLiteralTopic(b.text)
-}
-
-// isLiteralTopic reports whether a topic block has only literal values, and no attribute that changes the meaning
-// of others.
-func isLiteralTopic(text string) bool {
-	b := parseBlock(text)
-	ofOnBlocks := slices.Collect(maps.Values(hclfile.Overrides(b)))
-	for _, values := range append(ofOnBlocks, hclfile.StatedValues(b)) {
-		for path, e := range values {
-			if !isLiteral(e) || slices.Contains([]string{"name", "for_each", "config", "ignore_config"}, path) {
-				return false
-			}
-		}
-	}
-	return true
-}
-
-// exceptionEdits moves a value of a topic into the "on" blocks of the clusters that use it, so that the other
-// clusters inherit their defaults. It returns edits only if the block then has fewer overrides.
-func exceptionEdits(b *block, path string, clusters []*config.Desired) []edit {
-	value, _ := hclfile.StatedValues(b.Block)[path].Value(nil) // It is a literal.
-	overrides := hclfile.Overrides(b.Block)
-	var added, removed []edit
-	for _, d := range clusters {
-		topic := d.Topic(b.label())
-		defaults, ambiguous := d.DefaultsOf(b.label())
-		if topic == nil || slices.Contains(ambiguous, path) {
-			return nil
-		}
-		isDefault := declaredValue(topic, path).RawEquals(declaredValue(&defaults, path))
-		isOverridden := overrides[d.Cluster.Name][path] != nil
-		switch {
-		case isOverridden && isDefault:
-			removed = append(removed, edit{onCluster: d.Cluster.Name, path: path, value: null})
-		case !isOverridden && !isDefault:
-			added = append(added, edit{onCluster: d.Cluster.Name, path: path, value: value})
-		}
-	}
-	if len(removed) <= len(added) {
-		return nil
-	}
-	outerRemoval := edit{path: path, value: null}
-	return slices.Concat([]edit{outerRemoval}, removed, added)
 }

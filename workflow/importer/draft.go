@@ -183,6 +183,8 @@ func (d *draft) edit(edits map[*block][]edit) {
 // editIfValid tries edits on a copy of the draft, and applies them only if the copy then has no
 // error that stops all plans. See diag.IsGeneralError.
 func (d *draft) editIfValid(edits map[*block][]edit) {
+	// The trial gets its own copy of each field that edit changes in place. It can share parsed, which is only a
+	// cache, and created, because edit creates no files.
 	trial := *d
 	trial.inputs.Edited = maps.Clone(d.inputs.Edited)
 	trial.changed = map[string]map[string]bool{}
@@ -215,9 +217,10 @@ func (d *draft) editedText(b *block, edits []edit) string {
 		}
 		at := e.at
 		// The obstacle is the attribute that prevents the edit. The warning points at that attribute, unless the edit
-		// already names a line inside the block.
-		isInsideBlock := d.blockAt(at) == b && at != b.source() // b.source() is the line of the block's header.
-		if a := b.Body.Attributes[obstacle.Name]; a != nil && !isInsideBlock {
+		// already names a line of the block's body.
+		isHeaderLine := at == b.source()
+		isBodyLine := d.blockAt(at) == b && !isHeaderLine
+		if a := b.Body.Attributes[obstacle.Name]; a != nil && !isBodyLine {
 			at = diag.Source{File: b.file(), Line: a.SrcRange.Start.Line}
 		}
 		d.warn(at, "Cannot update "+strings.TrimPrefix(e.path, "config.")+" of "+e.subject,
@@ -231,9 +234,11 @@ func (d *draft) editedText(b *block, edits []edit) string {
 
 // change replaces the texts of the edited blocks, adds new blocks, and evaluates the draft again.
 //
-// If the configuration has one cluster, new blocks go into new files. If it has several, a new block follows
-// the last block with the same type and label in its folder. Without such a block, it goes to the end of its
-// file.
+// A new block goes to the first of these places that applies:
+//  1. After the block newBlock.after.
+//  2. With several clusters: after the last block with the same type and label in its folder.
+//  3. With several clusters: at the end of its file, if that file exists.
+//  4. Into a new file.
 func (d *draft) change(edited map[*block]string, added []newBlock) {
 	if len(edited)+len(added) == 0 {
 		return
@@ -297,22 +302,23 @@ func (d *draft) lastBlocksByHeader() map[folderAndHeader]*block {
 
 // replaced returns the new texts of the files that have a block in replacements, keyed by file name.
 func (d *draft) replaced(replacements map[*block]string) map[string]string {
-	texts := map[string]string{}
+	editedFiles := map[string]bool{}
 	for b := range replacements {
-		if texts[b.file()] != "" {
-			continue // All blocks of this file are already replaced.
-		}
-		src := d.loaded.Text(b.file())
+		editedFiles[b.file()] = true
+	}
+	texts := map[string]string{}
+	for file := range editedFiles {
+		src := d.loaded.Text(file)
 		var text strings.Builder
 		copied := 0 // The builder has everything before this offset of src.
-		for _, next := range d.blocksIn(b.file()) {
+		for _, next := range d.blocksIn(file) {
 			if replacement, isReplaced := replacements[next]; isReplaced {
 				start := next.Range().Start.Byte
 				text.WriteString(string(src[copied:start]) + replacement)
 				copied = start + len(next.text)
 			}
 		}
-		texts[b.file()] = text.String() + string(src[copied:])
+		texts[file] = text.String() + string(src[copied:])
 	}
 	return texts
 }

@@ -28,7 +28,8 @@ type edit struct {
 	onCluster string
 	// path names the attribute, like a key of config.Topic.Lines. It can also be addedRules or replacedRules.
 	path string
-	// value is the new value. Null removes the attribute, unless the field inherited is true.
+	// value is the new value. Null removes an existing attribute, unless the field inherited is true. If the attribute
+	// is missing, null is written like any other value: NAME = null.
 	value cty.Value
 	// rules has the ACLs to write. It is used instead of the field value for the paths addedRules
 	// and replacedRules.
@@ -38,12 +39,12 @@ type edit struct {
 	// at is where the current value is declared.
 	at diag.Source
 
-	// isPlainValue marks the edit of a block such as broker_defaults. Unlike a topic, such a block has no
-	// attribute min_insync_replicas, so that config stays in its map.
-	isPlainValue bool
+	// keepsMinISRInMap is set for a block such as broker_defaults. Unlike a topic, such a block has no
+	// attribute min_insync_replicas, so the min ISR stays in its map of configs.
+	keepsMinISRInMap bool
 }
 
-// equal reports whether two edits write the same value.
+// equal reports whether two edits have the same path and value. It does not compare the field rules.
 func (e edit) equal(other edit) bool { return e.path == other.path && e.value.RawEquals(other.value) }
 
 // describeValue returns a sentence for a warning that says what the edit would have written.
@@ -82,8 +83,9 @@ func (e edit) applyTo(text string) (edited string, obstacle *hclsyntax.Attribute
 	case e.path == addedRules || e.path == replacedRules:
 		return e.applyRules(text, block)
 	case name != "" && (group == "replicas" || group == "leaders"):
-		e.path = name
-		return e.applyWithin(text, block, group)
+		inner := e
+		inner.path = name // For example, "replicas.pin" is "pin" within the replicas block.
+		return inner.applyWithin(text, block, group)
 	}
 	if key, isConfig := strings.CutPrefix(e.path, "config."); isConfig {
 		return e.setConfig(text, block, key)
@@ -97,7 +99,7 @@ func (e edit) setConfig(
 	text string, block *hclsyntax.Block, key string,
 ) (edited string, obstacle *hclsyntax.Attribute) {
 	attributes := block.Body.Attributes
-	isMinISR := key == state.MinISRConfig && !e.isPlainValue
+	isMinISR := key == state.MinISRConfig && !e.keepsMinISRInMap
 	configs := attributes["config"]
 	entry := hclfile.ValueText(cty.StringVal(key)) + " = " + hclfile.ValueText(e.value)
 	switch {
@@ -126,7 +128,7 @@ func (e edit) setConfig(
 			return e.replace(text, item.KeyExpr.Range(), item.ValueExpr)
 		}
 	}
-	if isMinISR {
+	if isMinISR { // The map does not have the key.
 		return e.setAttribute(text, block, "min_insync_replicas")
 	}
 	return insert(text, object.Range(), entry), nil
@@ -139,28 +141,37 @@ func (e edit) isPossibleIn(text string) bool {
 }
 
 // applyToOverride carries out an edit of an "on" block for applyTo. An override is an assignment in that block, as in
-// on "prod" { partitions = 12 }. The edit writes the override, except in two cases:
-//   - The outer block already has the new value. An existing override is then removed, because it is not needed.
-//   - The new value is null, and an override exists. It is removed too. If the cluster then inherits a wrong value,
-//     the next round of the import finds no override, and writes partitions = null.
+// on "prod" { partitions = 12 }.
+//   - If an override exists, and the outer block already has the new value, the override is removed.
+//   - If an override exists, and the new value is null, the override is removed too.
+//   - Otherwise, the new value is written as the override, even if it is null.
+//
+// After a removal, the cluster can inherit a wrong value. The import repeats its edits, so the next round writes null.
 func (e edit) applyToOverride(text string, block *hclsyntax.Block) (edited string, obstacle *hclsyntax.Attribute) {
 	cluster := e.onCluster
 	e.onCluster = ""    // The calls below must edit the block that they get, not an "on" block inside it.
 	e.inherited = false // A null must remove the override.
-	// Try the edit on the outer block. If its text stays the same, it already has the new value.
-	withOuterEdited, _ := e.applyTo(text)
-	equalsOuterValue := withOuterEdited == text
-	if equalsOuterValue {
-		removal := e
-		removal.value = null
-		withoutOverride, obstacle := removal.applyWithin(text, block, "on", cluster)
-		// If there is no override to remove, applyWithin adds a null instead, which makes the text longer.
-		wasRemoved := obstacle == nil && len(withoutOverride) < len(text)
-		if wasRemoved {
+	if e.isAlreadyIn(text) {
+		if withoutOverride, ok := e.removeOverride(text, block, cluster); ok {
 			return withoutOverride, nil
 		}
 	}
 	return e.applyWithin(text, block, "on", cluster)
+}
+
+// isAlreadyIn reports whether the text of a block already has the edit's value.
+func (e edit) isAlreadyIn(text string) bool {
+	edited, obstacle := e.applyTo(text)
+	return obstacle == nil && edited == text
+}
+
+// removeOverride removes the edit's attribute from the "on" block of a cluster. ok is false if that block does not
+// have the attribute, or if an obstacle prevents the removal.
+func (e edit) removeOverride(text string, block *hclsyntax.Block, cluster string) (edited string, ok bool) {
+	e.value = null
+	edited, obstacle := e.applyWithin(text, block, "on", cluster)
+	// A null removes an existing attribute, which shortens the text. Otherwise, it adds NAME = null.
+	return edited, obstacle == nil && len(edited) < len(text)
 }
 
 // applyWithin applies the edit to an inner block, such as replicas. It adds that block if it is missing, and
@@ -175,7 +186,7 @@ func (e edit) applyWithin(
 			header += " " + hclfile.ValueText(cty.StringVal(label))
 		}
 		added, _ := e.applyTo(header + " {}") // Nothing in an empty block can prevent an edit.
-		// A new block with one attribute is written on one line.
+		// Write a new block with one attribute on one line, as in on "prod" { partitions = 12 }.
 		lines := strings.Split(added, "\n")
 		hasOneLineInBraces := len(lines) == 3 // The other two lines are the header and the closing brace.
 		if hasOneLineInBraces && len(parseBlock(added).Body.Blocks) == 0 {
@@ -213,6 +224,7 @@ func innerBlock(outer *hclsyntax.Block, kind string, labels ...string) *hclsynta
 	return nil
 }
 
+// setAttribute rewrites or removes an existing attribute. It adds a missing attribute, even if the value is null.
 func (e edit) setAttribute(
 	text string, block *hclsyntax.Block, name string,
 ) (edited string, obstacle *hclsyntax.Attribute) {
@@ -276,9 +288,10 @@ func (e edit) replace(
 	case isList && e.value.Type().IsTupleType():
 		return text[:start] + editList(text, list, e.value.AsValueSlice()) + text[end:], nil
 	}
-	// The old value has comments inside, which the new one cannot hold. Remove the assignment but keep its comments,
-	// and apply the edit again. That writes the assignment on a new line.
-	return e.applyTo(remove(text, name, value.Range()))
+	// The old value has comments inside, which the new one cannot hold. So remove the assignment, and keep its
+	// comments. applyTo then finds the assignment missing, and adds it on a new line.
+	withoutAssignment := remove(text, name, value.Range())
+	return e.applyTo(withoutAssignment)
 }
 
 // editList returns the text of a literal list with the wanted elements. Elements that stay keep their places,
@@ -300,7 +313,8 @@ func editList(text string, list *hclsyntax.TupleConsExpr, wanted []cty.Value) st
 	edited := text[list.SrcRange.Start.Byte:starts[0]]
 	for i, element := range list.Exprs {
 		elementText := text[starts[i]:element.Range().End.Byte]
-		beforeComma, afterComma := cutComma(text[element.Range().End.Byte:starts[i+1]])
+		gap := text[element.Range().End.Byte:starts[i+1]] // It has white space, comments, and at most one comma.
+		beforeComma, afterComma := cutComma(gap)
 		value, _ := element.Value(nil) // It is a literal.
 		if at := slices.IndexFunc(unwritten, value.RawEquals); at >= 0 {
 			unwritten = slices.Delete(unwritten, at, at+1)
@@ -335,19 +349,19 @@ func cutComma(text string) (before, after string) {
 	return "", text
 }
 
-// remove removes the assignment NAME = VALUE, given the ranges of its two parts. Given the ranges of a block's type
-// and of the whole block, it removes that block. Comments inside stay. The line is removed if nothing is left on it.
-func remove(text string, name, value hcl.Range) string {
-	end := value.End.Byte
+// remove removes an assignment or a block, which reaches from the start of first to the end of last. Comments inside
+// stay. The line is removed if nothing is left on it.
+func remove(text string, first, last hcl.Range) string {
+	start, end := first.Start.Byte, last.End.Byte
 	// In a map such as { a = 1, b = 2 }, the comma after the value is removed too.
 	afterComments := end + len(trailingComment.FindString(text[end:]))
 	hasComma := strings.HasPrefix(strings.TrimLeft(text[afterComments:], " \t"), ",")
 	if hasComma {
 		end = afterComments + strings.Index(text[afterComments:], ",") + 1
 	}
-	before := strings.TrimRight(text[:name.Start.Byte], " \t") + commentsIn(text[name.Start.Byte:end])
+	before := strings.TrimRight(text[:start], " \t") + commentsIn(text[start:end])
 	after := strings.TrimLeft(text[end:], " \t\r")
-	if strings.HasSuffix(before, "\n") {
+	if strings.HasSuffix(before, "\n") { // Leave no empty line.
 		after = strings.TrimPrefix(after, "\n")
 	}
 	if strings.HasSuffix(before, "{\n") { // A block must not begin with empty lines.

@@ -57,11 +57,13 @@ func bootstrapAddresses(given []string, brokers []state.Broker) []string {
 			usedRacks[b.Rack] = true
 		}
 	}
+	// Note the racks of the given addresses.
 	for _, b := range brokers {
 		if slices.Contains(given, addressOf(b)) {
 			usedRacks[b.Rack] = true
 		}
 	}
+	// Add one broker from each other rack.
 	for _, b := range brokers {
 		if !usedRacks[b.Rack] {
 			add(b)

@@ -4,7 +4,8 @@
 // Read Import, in importer.go, first. It changes a draft (draft.go) until nothing is left to do:
 //
 //	add_blocks.go      adds blocks for what is not declared, with topics.go, principals.go and values.go
-//	defaults.go        states the usual values of each cluster once
+//	defaults.go        writes the values that most topics have as defaults
+//	overrides.go       shortens the "on" blocks of edited topics
 //	update.go          gives existing blocks the live values; edit.go changes their text
 //	clusters.go        decides which blocks the imported cluster shares with other clusters
 //	turn_off_rules.go  turns off the placement rules and policies that the cluster does not follow
@@ -60,7 +61,8 @@ type Result struct {
 	ChangedDefaults []string
 	// Skipped lists the selected topics that got no block.
 	Skipped []Skipped
-	// Matches reports whether the next plan has neither changes nor errors.
+	// Matches is true if the next plan is known to have neither changes nor errors. Import does not check that if
+	// no file changes, or if there is a balance block.
 	Matches bool
 
 	// If Diagnostics has an error, Files is empty.
@@ -72,7 +74,7 @@ type Result struct {
 // Skipped is a topic that an import leaves undeclared.
 type Skipped struct {
 	Topic string
-	// Reason says why the topic is skipped, in words that can follow "3 topics, ", such as "internal to Kafka".
+	// Reason says why the topic is skipped. It is the end of a phrase such as "3 topics, internal to Kafka".
 	Reason string
 	// Glob is the glob to add to unmanaged.expected for the topic. It is "" if the topic is internal to Kafka, or is
 	// already expected.
@@ -87,9 +89,9 @@ type File struct {
 	IsNew bool
 }
 
-// maxChanges limits how often an import changes its draft. One change can make another necessary. For
+// maxRounds limits how often an import changes its draft. One change can make another necessary. For
 // instance, a topic inherits a default once its own value is removed.
-const maxChanges = 30
+const maxRounds = 30
 
 // Import returns the files to write so that the configuration in dir describes the cluster in the
 // snapshot. It writes nothing itself, and dir does not have to exist. The argument inputs chooses
@@ -105,9 +107,9 @@ func Import(dir string, inputs config.Options, s *state.Snapshot, o Options) (Re
 	if o.NewCluster != nil {
 		im.addCluster(*o.NewCluster)
 	}
-	others, invalid := im.otherClusters()
-	if diag.HasErrors(im.loaded.Diagnostics) || invalid != nil {
-		return errorResult(im.loaded, invalid), nil
+	others, otherWithErrors := im.otherClusters()
+	if diag.HasErrors(im.loaded.Diagnostics) || otherWithErrors != nil {
+		return errorResult(im.loaded, otherWithErrors), nil
 	}
 	if o.Team != "" {
 		var err error
@@ -128,7 +130,7 @@ func Import(dir string, inputs config.Options, s *state.Snapshot, o Options) (Re
 		im.shareBlocksOf(others)
 	}
 	im.defaultsBefore = im.desired().Defaults
-	im.runRounds(maxChanges, others)
+	im.runRounds(maxRounds, others)
 	im.format()
 	return im.result(others)
 }
@@ -172,12 +174,11 @@ func (im *importer) runRounds(limit int, others []*config.Desired) {
 func (im *importer) runSteps(others []*config.Desired) (needsAnotherRound bool) {
 	var steps []func()
 	switch {
-	case im.hasOtherClusters() && im.options.Update:
-		steps = []func(){im.excludeBlocks, im.updateTopics, im.updatePrincipals, im.updateValues, im.addBlocks}
 	case im.hasOtherClusters():
-		steps = []func(){
-			im.excludeBlocks, im.updateTopics, im.updatePrincipals, im.updateValues, im.addBlocks,
-			im.turnOffPlacement, im.turnOffPolicies, func() { im.shortenOverrides(others) },
+		steps = []func(){im.excludeBlocks, im.updateTopics, im.updatePrincipals, im.updateValues, im.addBlocks}
+		if !im.options.Update {
+			// The shared blocks were written for other clusters, so this cluster may not follow their rules.
+			steps = append(steps, im.turnOffPlacement, im.turnOffPolicies, func() { im.shortenOverrides(others) })
 		}
 	case im.options.Update:
 		steps = []func(){im.updateTopics, im.updatePrincipals, im.updateValues}
@@ -214,9 +215,9 @@ func (im *importer) selects(topic string) bool {
 // that has changed.
 func (im *importer) result(before []*config.Desired) (Result, error) {
 	loaded := im.load(im.inputs.Cluster, reportContradictions)
-	others, invalid := im.otherClusters()
-	if diag.HasErrors(loaded.Diagnostics) || invalid != nil {
-		return errorResult(loaded, invalid), nil
+	others, otherWithErrors := im.otherClusters()
+	if diag.HasErrors(loaded.Diagnostics) || otherWithErrors != nil {
+		return errorResult(loaded, otherWithErrors), nil
 	}
 	for i, after := range others {
 		if after.Digest != before[i].Digest {

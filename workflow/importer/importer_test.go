@@ -385,7 +385,7 @@ func TestAnImportWarnsIfItRunsOutOfRounds(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(dir, "main.hcl"), []byte(`cluster "lab" {}`), 0o644); err != nil {
 		t.Fatal(err)
 	}
-	for limit, wantWarnings := range map[int]int{1: 1, maxChanges: 0} {
+	for limit, wantWarnings := range map[int]int{1: 1, maxRounds: 0} {
 		s := cluster(liveTopic("a", nil, []state.BrokerID{1, 3, 5}))
 		im := &importer{draft: newDraft(dir, config.Options{}), snapshot: s}
 		im.runRounds(limit, nil)

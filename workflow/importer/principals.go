@@ -51,6 +51,7 @@ func (im *importer) principalDeclarations(d *config.Desired) (all []declaration)
 	hasNoAuthorizer := s.Access != nil && s.Access.Unreadable == "" && !s.Access.Authorizer
 	for _, p := range d.Principals {
 		found := declaration{at: p.Source}
+		// A block is worth sharing if it has a new key. An implied ACL grants nothing new, so it gets no key.
 		for _, acl := range lists.Filter(p.ACLs, func(acl state.ACL) bool { return isLiveAndNotImplied[acl] }) {
 			found.keys = append(found.keys, fmt.Sprintf("acl %#v", acl))
 		}
@@ -61,7 +62,9 @@ func (im *importer) principalDeclarations(d *config.Desired) (all []declaration)
 			found.fit = fits
 		case hasACLs(s): // The cluster lacks some of the block's ACLs.
 			found.fit = doesNotFit
-		case hasNoAuthorizer && !im.options.Update: // The cluster can have no ACLs. In an update, the fit stays unknown.
+		case hasNoAuthorizer && im.options.Update:
+			found.fit = unknownFit
+		case hasNoAuthorizer: // Without an authorizer, the cluster cannot store ACLs.
 			found.fit = doesNotFit
 		}
 		all = append(all, found)
@@ -86,10 +89,7 @@ func (im *importer) principalBlocks() (added []newBlock) {
 	var inexpressible, ofBallast []string
 	for _, acl := range s.ACLs() {
 		grantee := d.GranteeOf(acl)
-		blockKey := grantee
-		if strings.HasSuffix(acl.Principal, ":*") {
-			blockKey.Team = "" // A team cannot declare a wildcard principal.
-		}
+		blockKey := blockKeyOf(grantee)
 		// An update imports only the ACLs of grantees that a block managed before.
 		isNewInUpdate := im.options.Update && !im.managedBefore[grantee]
 		if !im.selectsAccess(blockKey.Team) || isNewInUpdate {
@@ -115,6 +115,15 @@ func (im *importer) principalBlocks() (added []newBlock) {
 	im.warnNotImported(inexpressible, "with an unknown operation or resource, or a name that HCL would change")
 	im.warnNotImported(ofBallast, "that ballast itself may need")
 	return added
+}
+
+// blockKeyOf returns the principal and the team of the block that can declare a grantee's ACLs. A team cannot
+// declare a wildcard principal, so such a block belongs to no team.
+func blockKeyOf(grantee config.Grantee) config.Grantee {
+	if strings.HasSuffix(grantee.Principal, ":*") {
+		grantee.Team = ""
+	}
+	return grantee
 }
 
 // addSurplusACLs adds ACLs of managed principals to the map of new blocks. A surplus ACL is live but not declared, so a
@@ -158,7 +167,7 @@ func writeACLs(body *hclwrite.Body, acls []state.ACL) {
 			body.SetAttributeValue(activity.Attribute, stringList(names))
 		}
 	}
-	writeRules(body, rulesOf(withoutAttribute(acls)))
+	writeRules(body, rulesOf(aclsNeedingRules(acls)))
 }
 
 func (im *importer) warnNotImported(lines []string, which string) {
@@ -191,12 +200,11 @@ func (im *importer) updatePrincipals() {
 	for _, a := range d.Access(im.snapshot.ACLs()) {
 		if im.selectsAccess(a.Team) && !a.IsAbsent {
 			missing = append(missing, a.Missing()...)
-			// Surplus omits the live ACLs that a declared ACL implies, as Read implies Describe. The missing ACLs are
-			// about to leave their blocks, so they must no longer imply anything.
-			a.Declared = state.ACLsWithout(a.Declared, a.Missing())
-			if added := config.WithoutImplied(a.Surplus(), a.Live); len(added) > 0 {
-				p := im.unsharedBlockOf(a) // If this is nil, no edit uses the entry. principalBlocks adds a block instead.
-				surplus[p] = append(surplus[p], added...)
+			if added := aclsToDeclare(*a); len(added) > 0 {
+				// If all blocks of the principal are shared, principalBlocks adds a new block instead.
+				if p := im.unsharedBlockOf(a); p != nil {
+					surplus[p] = append(surplus[p], added...)
+				}
 			}
 		}
 	}
@@ -211,12 +219,21 @@ func (im *importer) updatePrincipals() {
 	im.edit(edits)
 }
 
+// aclsToDeclare returns the live ACLs that the blocks must gain once they have lost their missing ACLs. For example,
+// a block declares Read, which implies Describe, but only Describe is live. The block loses Read and gains Describe.
+func aclsToDeclare(a config.Access) []state.ACL {
+	updated := a
+	updated.Declared = state.ACLsWithout(a.Declared, a.Missing())
+	// If both Read and Describe are live, it is enough to declare Read.
+	return config.WithoutImplied(updated.Surplus(), a.Live)
+}
+
 // editsOf returns the edits that take the missing ACLs out of a block, and put the added ones into
 // it.
 func editsOf(p *config.Principal, missing, added []state.ACL) (edits []edit) {
 	subject := fmt.Sprintf("principal %q", p.Name)
 	// p.ACLs begins with the ACLs from attributes such as "writes". The rest come from rules: allow and deny blocks.
-	firstInRules := len(p.ACLs) - p.InRules
+	firstInRules := len(p.ACLs) - p.RuleACLCount
 	inAttributes, inRules := p.ACLs[:firstInRules], p.ACLs[firstInRules:]
 	wanted := append(state.ACLsWithout(inAttributes, missing), added...)
 	for _, activity := range config.Activities {
@@ -225,7 +242,7 @@ func editsOf(p *config.Principal, missing, added []state.ACL) (edits []edit) {
 		}
 	}
 	kept := state.ACLsWithout(inRules, missing)
-	newRules := withoutAttribute(added)
+	newRules := aclsNeedingRules(added)
 	if len(kept) < len(inRules) {
 		edits = append(edits, edit{subject: subject, path: replacedRules, rules: append(kept, newRules...), at: p.Source})
 	} else if len(newRules) > 0 {

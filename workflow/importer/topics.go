@@ -32,7 +32,7 @@ type importedTopic struct {
 	// overrides has all overrides, including those that cannot be declared.
 	overrides map[string]string
 	spread    config.RackSpread
-	// ignored has the config keys that cannot be declared. It is "*" if the configs could not be read.
+	// ignored has the config keys that cannot be declared. It is ["*"] if the configs could not be read.
 	ignored []string
 	// notes become comments above the block.
 	notes []string
@@ -51,17 +51,17 @@ func (im *importer) topicDescriber() func(*state.Topic) *importedTopic {
 	return func(live *state.Topic) *importedTopic {
 		t := &importedTopic{name: live.Name, partitions: len(live.Partitions), config: map[string]string{}}
 		t.overrides = live.Overrides()
-		overrides := maps.Clone(t.overrides)
+		removable := maps.Clone(t.overrides) // Both maps are nil if the configs could not be read.
 		for _, key := range s.NotOffered.ConfigResets {
-			delete(overrides, key) // The cluster sets this override itself, and never removes it.
+			delete(removable, key) // The cluster sets this override itself, and never removes it.
 		}
 		if cluster.Hosted {
 			t.replicationFactor = s.HostedFactor(live)
 			highestMinISR := cmp.Or(t.replicationFactor, math.MaxInt) // An unknown factor sets no limit.
-			t.readConfig(overrides, highestMinISR)
+			t.readConfig(removable, highestMinISR)
 		} else {
 			fewestReplicas := t.readReplicas(live, racks)
-			t.readConfig(overrides, fewestReplicas)
+			t.readConfig(removable, fewestReplicas)
 		}
 		return t
 	}
@@ -88,7 +88,7 @@ func (im *importer) topicDeclarations(d *config.Desired) (all []declaration) {
 		all = append(all, found)
 	}
 	for _, t := range d.Absent {
-		all = append(all, declaration{at: t.Source, keys: []string{"topic " + t.Name}})
+		all = append(all, declaration{at: t.Source, keys: []string{"topic " + t.Name}, fit: unknownFit})
 	}
 	return all
 }
@@ -198,15 +198,16 @@ func (t *importedTopic) attributes(d *config.Desired) map[string]cty.Value {
 	// The ambiguous paths are those on which defaults blocks disagree. The topic's block must state them.
 	defaults, ambiguous := d.DefaultsOf(t.name)
 	values := map[string]cty.Value{}
-	// A null keeps the topic from inheriting a default. Start with a null for every default. The calls of
-	// setUnlessDefault then replace it with the live value, or remove it if the default fits.
-	for _, path := range slices.AppendSeq(slices.Clone(ambiguous), maps.Keys(defaults.Lines)) {
+	// First set each path that has a default to null, which keeps the topic from inheriting the default.
+	pathsWithDefault := slices.Concat(ambiguous, slices.Collect(maps.Keys(defaults.Lines)))
+	for _, path := range pathsWithDefault {
 		key, isConfig := strings.CutPrefix(path, "config.")
 		isIgnored := isConfig && wildcard.MatchAny(t.ignored, key)
 		if !isIgnored {
 			values[path] = null
 		}
 	}
+	// Then state the live values. If a live value equals its default, leave the path out, so that the topic inherits it.
 	setUnlessDefault := func(path string, value cty.Value, isDefault bool) {
 		if isDefault && !slices.Contains(ambiguous, path) {
 			delete(values, path)
@@ -218,8 +219,11 @@ func (t *importedTopic) attributes(d *config.Desired) map[string]cty.Value {
 	setUnlessDefault("replication_factor", number(t.replicationFactor), t.replicationFactor == defaults.ReplicationFactor)
 	// The cluster does not show whether a topic is keyed, and the attribute moves no data. So the block inherits
 	// whatever the defaults say. Only if they disagree does it state keyed = true.
-	const anyDefaultFits = true
-	setUnlessDefault("keyed", cty.True, anyDefaultFits)
+	if slices.Contains(ambiguous, "keyed") {
+		values["keyed"] = cty.True // This is the cautious choice: the records may have keys.
+	} else {
+		delete(values, "keyed")
+	}
 	for key, value := range t.config {
 		setUnlessDefault("config."+key, configLiteral(key, value), value == defaults.Config[key])
 	}

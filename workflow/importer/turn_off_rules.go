@@ -48,8 +48,9 @@ func (im *importer) turnOffPlacement() {
 		}
 	}
 	if len(blocksForUndeclared) > 0 {
+		// The declared topics wait until no such block is left. After each edit, runRounds calls this step again.
 		im.spareUndeclaredTopics(blocksForUndeclared)
-		return // If that has changed a file, the next round of the import edits the declared topics.
+		return
 	}
 	im.turnOffTopicRules(declared, func(t *config.Topic) []edit {
 		live := im.snapshot.Topic(t.Name)
@@ -70,16 +71,17 @@ func (im *importer) turnOffTopicRules(topics []*config.Topic, editsOf func(*conf
 			if removesRule := e.value.IsNull(); removesRule {
 				losingRules = append(losingRules, t)
 			}
-			// If the topics of a block need different edits, a value wins over a null.
+			// Topics of one block can need different edits of a path. The first edit that sets a value then wins.
 			if earlier, exists := byBlock[t.Source][e.path]; !exists || earlier.value.IsNull() {
 				byBlock[t.Source][e.path] = e
 			}
 		}
 	}
-	im.editTopics(func(t *config.Topic) []edit {
+	editsOfItsBlock := func(t *config.Topic) []edit {
 		byPath := func(a, b edit) int { return strings.Compare(a.path, b.path) }
 		return slices.SortedFunc(maps.Values(byBlock[t.Source]), byPath)
-	})
+	}
+	im.editTopics(editsOfItsBlock)
 	im.noteLostRules(losingRules)
 }
 
@@ -136,15 +138,15 @@ func (im *importer) placementConflicts() map[string]conflict {
 }
 
 // placementEdits returns the edits that turn off enough of a topic's rules for it to stay where it
-// is. The argument spread is the rack_spread that a newly imported block for the topic would have.
+// is. The argument spread is the rack_spread that describes the live topic.
 func placementEdits(want *config.Topic, spread config.RackSpread, c conflict) (edits []edit) {
 	add := func(path string, value cty.Value) {
 		subject := fmt.Sprintf("topic %q", want.Name)
 		edits = append(edits, edit{subject: subject, path: path, value: value, inherited: true, at: want.At(path)})
 	}
 	const spreadPath = "replicas.rack_spread"
-	paths := slices.Sorted(maps.Keys(want.Lines))
-	for _, path := range paths {
+	declaredPaths := slices.Sorted(maps.Keys(want.Lines))
+	for _, path := range declaredPaths {
 		if strings.HasPrefix(path, "leaders.") {
 			add(path, null)
 		}
@@ -153,7 +155,7 @@ func placementEdits(want *config.Topic, spread config.RackSpread, c conflict) (e
 	if c == leadersDiffer && hasLeaderRules {
 		return edits // No replica would move, so the rules for replicas can stay on.
 	}
-	for _, path := range paths {
+	for _, path := range declaredPaths {
 		if strings.HasPrefix(path, "replicas.") && path != spreadPath {
 			add(path, null)
 		}
@@ -183,8 +185,9 @@ func (im *importer) spareUndeclaredTopics(blocks []*block) {
 			attribute = "replicas"
 		}
 		removal := edit{subject: b.header(), path: attribute, value: null, at: b.source()}
-		if im.editedText(b, []edit{removal}) == b.text {
-			continue // The attribute is an expression, so a copy would apply to undeclared topics, too.
+		textWithoutAttribute := im.editedText(b, []edit{removal})
+		if textWithoutAttribute == b.text {
+			continue // The attribute is an expression, and editedText has warned of that. A copy would keep it.
 		}
 		textWithoutCluster := im.editedText(b, im.exclusionEdits(b))
 		if textWithoutCluster == b.text {
@@ -211,8 +214,8 @@ func (im *importer) turnOffPolicies() {
 		if _, seen := edits[b]; seen || b == nil || b.Type != "policy" {
 			continue
 		}
-		// If an existing topic fails a policy, the plan has only a warning. That warning counts if the policy's
-		// severity is "error", because the policy would refuse a new topic with the same settings.
+		// An existing topic that fails a policy causes only a warning. But a policy with severity "error" would refuse
+		// a new topic with the same settings, so its warnings count, too.
 		isEnforced := d.Code == "policy" && im.desired().Policy(b.label()).Severity == diag.SeverityError
 		if d.Severity != diag.SeverityError && !isEnforced {
 			continue

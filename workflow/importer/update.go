@@ -40,9 +40,10 @@ func (im *importer) editTopics(editsOf func(*config.Topic) []edit) {
 	for i := range d.Topics {
 		byTopic[d.Topics[i].Name] = editsOf(&d.Topics[i])
 	}
-	before := im.loaded
+	// Any edit reloads the configuration, and so replaces im.loaded.
+	loadedBefore := im.loaded
 	im.editDefaults(byTopic)
-	if hasEditedDefaults := im.loaded != before; hasEditedDefaults { // An edit reloads the configuration.
+	if hasEditedDefaults := im.loaded != loadedBefore; hasEditedDefaults {
 		return
 	}
 	edits := map[*block][]edit{}
@@ -56,11 +57,11 @@ func (im *importer) editTopics(editsOf func(*config.Topic) []edit) {
 		switch {
 		case allNeedSameEdits:
 			edits[b] = im.forCluster(b, first)
-		case im.isShared(b) && allSelected && !im.options.Update:
+		case im.isShared(b) && allSelected && !im.options.Update: // An update only changes values.
 			// Leave the block to the other clusters. The next round gives each topic of this cluster its own block.
 			edits[b] = im.exclusionEdits(b)
 		default:
-			// A block with for_each cannot be edited, so these edits become warnings.
+			// The topics share a for_each block but need different values. im.edit turns these edits into warnings.
 			for _, t := range topics {
 				edits[b] = append(edits[b], byTopic[t.Name]...)
 			}
@@ -69,27 +70,36 @@ func (im *importer) editTopics(editsOf func(*config.Topic) []edit) {
 	im.edit(edits)
 }
 
-// forCluster directs each edit to the line that sets the value for the imported cluster. If other clusters
-// use that line too, the edit goes into the cluster's "on" block.
+// forCluster decides whether each edit goes into the outer block, or into the "on" block of the imported cluster.
+// For example, if the clusters are dev and prod:
+//
+//	topic "orders" {
+//	  partitions         = 3 # Only dev uses this line, so an import of dev edits it.
+//	  replication_factor = 2 # Both use this line, so an import of dev writes into on "dev".
+//	  on "prod" { partitions = 12 }
+//	}
 func (im *importer) forCluster(b *block, edits []edit) []edit {
 	if len(edits) == 0 {
 		return nil
 	}
 	own := im.desired().Cluster.Name
-	stated, overrides := hclfile.StatedValues(b.Block), hclfile.Overrides(b.Block)
+	outerValues, overrides := hclfile.StatedValues(b.Block), hclfile.Overrides(b.Block)
 	if !im.isShared(b) && overrides[own] == nil {
 		return edits
 	}
-	clusters, _ := im.clustersOf(b)
-	// The cluster's "on" block can affect configs that it does not list: with ignore_config, or with a computed map such
-	// as config = local.x. Only a computed map has the path "config". An edit of the outer block may then have no effect.
-	mayHideConfigs := overrides[own]["config"] != nil || overrides[own]["ignore_config"] != nil
+	clusters, _ := im.clustersOf(b) // If the clusters are unknown, the list is empty, and no outer line is edited.
+	isOnlyUserOfOuterLine := func(path string) bool {
+		users := lists.Filter(clusters, func(name string) bool { return overrides[name][path] == nil })
+		return outerValues[path] != nil && slices.Equal(users, []string{own})
+	}
+	// Two attributes of the cluster's "on" block can hide the effect of an edit in the outer block.
+	hasComputedConfig := overrides[own]["config"] != nil // config = local.x; a literal map has paths "config.KEY".
+	hasIgnoreConfig := overrides[own]["ignore_config"] != nil
+	canEditOuterBlock := !hasComputedConfig && !hasIgnoreConfig
 	edits = slices.Clone(edits)
 	for i, e := range edits {
-		// A cluster uses the line of the outer block unless its "on" block sets the same path.
-		clustersUsingLine := lists.Filter(clusters, func(name string) bool { return overrides[name][e.path] == nil })
-		isOwnLine := stated[e.path] != nil && slices.Equal(clustersUsingLine, []string{own}) && !mayHideConfigs
-		if !isOwnLine || !e.isPossibleIn(b.text) {
+		staysInOuterBlock := canEditOuterBlock && isOnlyUserOfOuterLine(e.path) && e.isPossibleIn(b.text)
+		if !staysInOuterBlock {
 			edits[i].onCluster = own
 		}
 	}
@@ -140,7 +150,8 @@ func (im *importer) topicEdits(want *config.Topic, live *importedTopic) []edit {
 		case wildcard.MatchAny(undeclarable, key):
 			continue // After this loop, the key gets a warning or goes into ignore_config.
 		case topicconfig.IsVendorKey(key):
-			// live.config has no vendor keys, so only the block has this one. Removing it leaves the live value alone.
+			// The block declares this vendor key. If the live value differs, stop declaring the key.
+			// That leaves the live value alone. Vendor keys are in live.overrides, but not in live.config.
 			if !im.options.Update && live.overrides[key] != declared {
 				add("config."+key, null)
 			}
@@ -173,5 +184,6 @@ func managesConfig(t *config.Topic, glob string) bool {
 			return true
 		}
 	}
+	// The glob is matched as plain text here. So "*" counts as ignored only if ignore_config has a pattern like "*".
 	return !wildcard.MatchAny(t.IgnoreConfig, glob)
 }

@@ -18,8 +18,10 @@ import (
 	"ballast/state"
 )
 
-// This file imports plain values: simple key-value settings such as quotas. The imported cluster
-// shares a block with other clusters only if it has exactly the block's values.
+// This file imports plain values: simple key-value settings such as quotas.
+//
+// One block can apply to several clusters. The imported cluster can share such a block only if applying the block
+// would change none of its live values.
 
 // selectsValues reports whether the options ask for plain values. They belong to no topic and no team.
 func (im *importer) selectsValues() bool { return im.options.Topics == nil && im.team == nil }
@@ -46,7 +48,7 @@ func (im *importer) valueEdits(b *config.ValueBlock) (edits []edit) {
 	live, _ := im.snapshot.ValuesOf(b.Entity)
 	for _, key := range im.differingKeys(b) {
 		value := plans.ValueIn(live, key.Name)
-		e := edit{subject: b.Words(), path: key.Name, value: null, at: b.At(key.Name), isPlainValue: true}
+		e := edit{subject: b.Words(), path: key.Name, value: null, at: b.At(key.Name), keepsMinISRInMap: true}
 		if b.Kind().InConfig {
 			e.path = "config." + key.Name
 		}
@@ -77,7 +79,9 @@ func (im *importer) valueDeclarations(d *config.Desired) (all []declaration) {
 			found.fit = fits
 		case set.IsKnown():
 			found.fit = doesNotFit
-		case isNotOffered && !im.options.Update:
+		case isNotOffered && im.options.Update: // An update copies live values, and there are none to copy.
+			found.fit = unknownFit
+		case isNotOffered: // The cluster cannot have the block's values.
 			found.fit = doesNotFit
 		default:
 			found.fit = unknownFit
@@ -104,8 +108,10 @@ func (im *importer) updateValues() {
 // valueBlocks returns new blocks for the live entities that have none.
 //
 // A kind with a single entity, such as broker_defaults, gets a block even if it has no values, so that drift
-// watches it. Hosted clusters are the exception, because the service owns their brokers. With Options.Update,
-// a block is added only to replace a shared block that no longer fits the cluster.
+// watches it. Hosted clusters are the exception, because the service owns their brokers.
+//
+// With Options.Update, an entity gets a block only if it had one before the import. Such an entity has lost its
+// block because the block was shared with other clusters, and no longer fits this one.
 func (im *importer) valueBlocks() (added []newBlock) {
 	if !im.selectsValues() {
 		return nil
@@ -175,11 +181,11 @@ func writeValues(body *hclwrite.Body, e state.Entity, values map[string]string) 
 // valueLiteral returns a plain value as a person would write it. See configLiteral.
 func valueLiteral(key *state.ValueKey, value string) cty.Value {
 	n, err := strconv.ParseInt(value, 10, 64)
-	isFiniteAndPositive := err == nil && n > 0 && n < math.MaxInt64
+	isPositiveAndBelowMax := err == nil && n > 0 && n < math.MaxInt64
 	switch {
 	case key.Topic != "": // Topic names the topic config that inherits this value.
 		return configLiteral(key.Topic, value)
-	case key.Unit == state.BytesPerSecond && isFiniteAndPositive:
+	case key.Unit == state.BytesPerSecond && isPositiveAndBelowMax:
 		const neverOmitUnit = math.MaxInt64
 		return cty.StringVal(units.FormatBytes(n, neverOmitUnit) + "/s")
 	case key.Unit == state.Milliseconds:

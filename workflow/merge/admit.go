@@ -89,15 +89,15 @@ func (c *change) unitID(head *declarations, live *state.Snapshot) unitID {
 	return unitID{key: c.Key}
 }
 
-// add adds a change to the unit, with the keys that the plan needs for it. A replication factor that is
-// partly done gets one key per remaining partition. A revocation also gets the keys of the live ACLs that the
-// revoked ACL implies, unless the head still declares or implies them.
+// add adds a change to the unit, with the keys that the plan needs for it. That is usually the change's own key.
+//   - A change of the replication factor that skips some partitions gets one key per remaining partition instead.
+//   - A change of an ACL also sets the unit's address.
+//   - A revocation also gets the keys of the live ACLs that it makes unnecessary. For example, revoking READ also
+//     revokes DESCRIBE, unless the head still declares or implies DESCRIBE.
 func (u *unit) add(c *change, head *declarations, live *state.Snapshot) {
 	u.changes = append(u.changes, c)
-	closedPartitions, remainingPartitions := c.Closed, c.partitions // A closed partition is done, or conflicts.
-	isFactorPartlyDone := len(closedPartitions) > 0 && len(remainingPartitions) > 0
-	if isFactorPartlyDone {
-		for _, p := range remainingPartitions {
+	if c.changesFactorOfSomePartitions() {
+		for _, p := range c.partitions {
 			u.keys = append(u.keys, plans.TopicKey(topicOf(c.Key), c.Field, strconv.Itoa(int(p))))
 		}
 		return
@@ -115,6 +115,12 @@ func (u *unit) add(c *change, head *declarations, live *state.Snapshot) {
 			u.keys = append(u.keys, plans.ACLKey(acl))
 		}
 	}
+}
+
+// changesFactorOfSomePartitions reports whether c changes the replication factor of only a part of its topic.
+// It skips the partitions in c.Closed, which are done, are pinned, or conflict.
+func (c *change) changesFactorOfSomePartitions() bool {
+	return len(c.Closed) > 0 && len(c.partitions) > 0
 }
 
 // scopeOf returns the scope of a plan that applies the given units.
@@ -143,7 +149,8 @@ func desiredFor(changes []*change, head *config.Desired) *config.Desired {
 			d.Balance = &balance
 		}
 		if c.stopsDrain() || c.endsDemotion() {
-			// Plan as if the block had drain = false or leaders = true in place of the removed line.
+			// Plan a removed drain = true as drain = false, which is Undrain.
+			// Plan a removed leaders = false as leaders = true, which is Leads.
 			id, _ := c.Address.Broker()
 			block := d.DeclaredBroker(id)
 			returnsToService := c.stopsDrain() && !block.Dead
@@ -176,7 +183,7 @@ type admission struct {
 
 	plan     *plans.Plan // plan applies the units that are admitted so far.
 	admitted []*unit
-	refused  []*unit
+	refused  []*unit        // refused has every unit that was ever refused, even if a second try has admitted it.
 	failures map[string]int // failures counts the failed plans per team.
 	// kafkaRefusals has the reasons that Kafka has given for refusing a change, in any of the plans so far.
 	kafkaRefusals []string
@@ -203,10 +210,8 @@ func (a *admission) admitAll(units []*unit) *plans.Plan {
 	}
 	deservesRetry := func(u *unit) bool { return hasAdmittedUnit[u.address] && a.hasTriesLeft(u) }
 	a.admit(lists.Filter(a.refused, deservesRetry))
-	for _, u := range a.refused {
-		if u.reason == "" {
-			continue // The second try has admitted it.
-		}
+	isStillRefused := func(u *unit) bool { return u.reason != "" }
+	for _, u := range lists.Filter(a.refused, isStillRefused) {
 		for _, c := range u.changes {
 			c.wait(u.reason)
 			c.Refused = slices.Contains(a.kafkaRefusals, u.reason)
@@ -244,14 +249,16 @@ func (a *admission) admitTogether(candidates []*unit) (errs map[plans.Address]st
 	return nil, false
 }
 
-// admitByTeam handles an error that names no candidate, if the candidates belong to several teams. TeamsAtFault tries
-// ever smaller groups of teams. A group whose plan succeeds is admitted at once. A team that fails alone goes to split.
+// admitByTeam admits the candidates of the teams that cause no error. It splits the candidates of each team
+// that does. It is for an error that names no candidate.
 func (a *admission) admitByTeam(candidates []*unit) {
 	candidatesOf := func(teams ...string) []*unit {
 		return lists.Filter(candidates, func(u *unit) bool { return slices.Contains(teams, u.team) })
 	}
-	try := func(teams []string) (map[plans.Address]string, bool) { return a.admitTogether(candidatesOf(teams...)) }
-	for team, errs := range TeamsAtFault(teamsOf(candidates), try) {
+	admitTeams := func(teams []string) (map[plans.Address]string, bool) {
+		return a.admitTogether(candidatesOf(teams...))
+	}
+	for team, errs := range TeamsAtFault(teamsOf(candidates), admitTeams) {
 		a.split(candidatesOf(team), errs)
 	}
 }
@@ -376,8 +383,9 @@ func (a *admission) whyLossIsRefused(c *plans.Change) string {
 	t, block := a.live.Topic(c.Topic), a.desired.Topic(c.Topic)
 	if name := c.RetentionLeftDifferent(block, t); name != "" {
 		declared := plans.SetOrAbsent(plans.ValueIn(block.Config, name))
-		// Only the live value is shown. ShowApart also gets the declared one, so that it does not round both to one text.
-		liveText := plans.ConfigKey(c.Topic, name).ShowApart(plans.Override(t, name), declared)[0]
+		// A rounded live value could look like the declared value. ShowApart then gives the exact value.
+		liveAndDeclared := plans.ConfigKey(c.Topic, name).ShowApart(plans.Override(t, name), declared)
+		liveText := liveAndDeclared[0]
 		return fmt.Sprintf("it deletes records, and %s is %s, not as declared", name, liveText)
 	}
 	return ""

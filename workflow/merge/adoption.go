@@ -24,13 +24,15 @@ func refuseHarmfulAdoptions(changes []*change, head *declarations, live *state.S
 		}
 	}
 	for _, c := range changes {
-		if c.verdict != writes || c.oldVersion == nil || !c.target.isDeclared() {
+		writesDeclaredValue := c.verdict == writes && c.target.isDeclared()
+		isOldDeclarationKnown := c.oldVersion != nil
+		if !writesDeclaredValue || !isOldDeclarationKnown {
 			continue
 		}
 		name := topicOf(c.Key)
 		t, block := live.Topic(name), head.Topic(name)
-		// A plain value is a setting such as a quota. A kind with a single entity, such as the broker defaults, always
-		// exists. A new block for it is therefore not an adoption.
+		// A plain value is a setting such as a quota. IsSingle excludes the broker defaults and the like: they always
+		// exist, so a new block for them is not an adoption.
 		isNewPlainValue := isKnownValue(c.Key) && !c.before.isDeclared() && !entityOf(c.Key).Kind().IsSingle
 		isNewTopicBlock := c.oldVersion.Desired.Topic(name) == nil || awaitsCreation[c.Address]
 		switch {
@@ -63,7 +65,7 @@ func (c *change) harmedSetting(t *state.Topic, block *config.Topic) string {
 		// The change would replace an override that the old configuration did not declare.
 		return "the config is " + c.showLive(plans.Override(t, c.Item))
 	case isConfig && c.Item == state.MinISRConfig:
-		declared, _ := strconv.Atoi(block.Config[c.Item]) // This is 0 if the change removes the override.
+		declared, _ := strconv.Atoi(block.Config[c.Item]) // This is 0 if the block declares that there is no override.
 		if minISR, isKnown := t.MinISR(); isKnown && declared < minISR {
 			return fmt.Sprint("its min ISR is ", minISR)
 		}

@@ -32,21 +32,16 @@ func (m *Merge) Assess(options planner.Options) (open []Open, err error) {
 	if err != nil {
 		return nil, err
 	}
-	plan := func(changes []*change, live *state.Snapshot) *plans.Plan {
-		return planChanges(changes, base, head, live, func(d *config.Desired, scope plans.Scope) *plans.Plan {
-			options.Scope = scope
-			return planner.Make(d, live, options)
-		})
-	}
 	pending, held := splitPending(changes)
-	p := plan(pending, m.Live)
+	p := planChanges(pending, base, head, m.Live, plannerFor(m.Live, options)) // This also sets the verdicts.
 	if p.Errored {
 		return nil, errors.New("their plan has errors")
 	}
 	m.recheck(held, pending, head)
 	planned := workOf(p)
 	awaitsBrokers := needOnlyBrokers(pending, func(waiting []*change) *plans.Plan {
-		return plan(waiting, recovered(m.Live, &head.Desired))
+		healthy := recovered(m.Live, &head.Desired)
+		return planChanges(waiting, base, head, healthy, plannerFor(healthy, options))
 	})
 	recorded := map[plans.Key]journal.OpenChange{}
 	for _, k := range m.Cursor.Open {
@@ -62,27 +57,38 @@ func (m *Merge) Assess(options planner.Options) (open []Open, err error) {
 		case c.conflict != "":
 			c.holdConflict()
 			isBlocked = true
-		case c.verdict == writes:
+		case c.verdict == writes && c.isFromThisRun: // The change was merged after the last job.
+			c.Reason = cmp.Or(planned.unfinished[c.Key], fmt.Sprintf("no job has run since commit %.12s", m.Cursor.Commit))
+			isBlocked = planned.blocked[c.Key]
+		case c.verdict == writes: // An earlier job has left the change pending.
 			last := recorded[c.Key]
-			if c.isFromThisRun { // The change was merged after the last job, so any record of it is outdated.
-				last = journal.OpenChange{Reason: fmt.Sprintf("no job has run since commit %.12s", m.Cursor.Commit)}
-			}
 			c.Reason = cmp.Or(planned.unfinished[c.Key], reasonToWaitForJob(last))
 			isBlocked = planned.blocked[c.Key] || last.Refused
 		default: // The change waits or is held.
 			isBlocked = !awaitsBrokers[c.Key]
 		}
 		note := c.note(c.Cause, c.Reason, m.Live)
-		c.Reason = note.Reason
-		open = append(open, Open{OpenChange: c.OpenChange, IsBlocked: isBlocked, Target: note.Target})
+		shown := Open{OpenChange: c.OpenChange, IsBlocked: isBlocked, Target: note.Target}
+		shown.Reason = note.Reason // Show the same wording as the notes of a job.
+		open = append(open, shown)
 	}
 	return open, nil
 }
 
+// plannerFor returns a Planner that plans against the given cluster.
+func plannerFor(live *state.Snapshot, options planner.Options) Planner {
+	return func(d *config.Desired, scope plans.Scope) *plans.Plan {
+		scoped := options
+		scoped.Scope = scope
+		return planner.Make(d, live, scoped)
+	}
+}
+
 // reasonToWaitForJob says why a change that could be written now is still open, given the journal's record of it.
 func reasonToWaitForJob(last journal.OpenChange) string {
-	isUnseenByJobs := last.Since == ""               // Every record that a job has written has a commit in Since.
-	wasFullyPlanned := last.Started && !last.Partial // Reason then says why the last job did not finish the change.
+	isUnseenByJobs := last.Since == "" // Every record that a job has written has a commit in Since.
+	// If the last job planned the whole change, last.Reason says why that job did not finish it.
+	wasFullyPlanned := last.Started && !last.Partial
 	if isUnseenByJobs || last.Refused || wasFullyPlanned {
 		return last.Reason
 	}

@@ -54,7 +54,8 @@ type change struct {
 // OpenChange.Since and the head. The keys of the other open changes are returned as unconfirmed.
 func (m *Merge) collectChanges(base, head *declarations) (changes []*change, unconfirmed []plans.Key, err error) {
 	if m.IsIdle {
-		// No change is new or pending, so all open changes are held. The verdict conflicts keeps them open and unwritten.
+		// No change is new or pending, so all open changes are held. Treat each one as a conflict, which stays open
+		// and is not written.
 		asHeld := func(k journal.OpenChange) *change { return &change{OpenChange: k, verdict: conflicts} }
 		return lists.Map(m.Cursor.Open, asHeld), nil, nil
 	}
@@ -107,7 +108,7 @@ func (m *Merge) declarationsBefore(group []journal.OpenChange) (*declarations, e
 		Topic: func(name string) bool { return isNamed[name] },
 	})
 	if v == nil {
-		return nil, err
+		return nil, err // An unusable commit is not an error, so err can be nil.
 	}
 	return declare(Versions{v}), nil
 }
@@ -124,8 +125,8 @@ func newChange(open journal.OpenChange, old, head *declarations) *change {
 }
 
 // newChanges returns a change for each key that differs between the base and the head, sorted by key. Each
-// change expects the cluster to have the old declared value. If no value was declared, the function judge
-// later takes the live value as the expected one.
+// change expects the cluster to have the old declared value. If no value was declared, judge() later
+// takes the live value as the expected one.
 func (m *Merge) newChanges(base, head *declarations) []*change {
 	return lists.Map(diff(base, head, m.Live), func(key plans.Key) *change {
 		c := newChange(journal.OpenChange{Key: key, Opened: m.Now.UTC()}, base, head)
@@ -155,10 +156,10 @@ func HasChanges(base Versions, head *Version, live *state.Snapshot) bool {
 // applied, so c takes over the values that it expected.
 func (c *change) continueFrom(earlier journal.OpenChange) {
 	c.Opened = earlier.Opened
-	// The copies of the earlier change belong to c only if both changes have the same target. For example, a broker
-	// keeps drain = true, and c only changes which undeclared topics the drain can move.
-	earlierTarget := c.before.own // The earlier change was aiming for the value that c starts from.
-	c.Copying = earlier.Copying && earlierTarget == c.target.own
+	// A key also counts as changed if only its context or its sites differ (see valuesDiffer). For example, a broker
+	// keeps drain = true, but the drain can now move other undeclared topics. The earlier copies then belong to c.
+	keepsValue := c.before.own == c.target.own
+	c.Copying = earlier.Copying && keepsValue
 	if hasDonePartitions := len(earlier.Closed) > 0; hasDonePartitions {
 		// A change of the replication factor is partly done. If that was 2 -> 3, and c is 3 -> 4, c expects 2 or 3.
 		c.Expected = slices.Concat(earlier.Expected, c.Expected)
@@ -191,11 +192,11 @@ func (c *change) expects(live plans.OwnValue) bool {
 	return slices.ContainsFunc(c.Expected, func(expected plans.OwnValue) bool { return c.Same(expected, live) })
 }
 
-// showLive words a live value so that it cannot be mistaken for the change's target.
+// showLive formats a live value. It shows the exact value if the rounded one would look like the change's target.
 func (c *change) showLive(live plans.OwnValue) string {
 	target := cmp.Or(c.target.own, plans.Absent)
-	liveAndTarget := c.ShowApart(live, target)
-	return liveAndTarget[0]
+	texts := c.ShowApart(live, target) // There is one text for each argument.
+	return texts[0]
 }
 
 // acl returns the ACL that the change grants or revokes. Its key must be that of an ACL.

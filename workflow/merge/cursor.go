@@ -59,8 +59,10 @@ func Done(c journal.Cursor) journal.Cursor {
 }
 
 // Reopen takes the result of Done, and reopens the changes that failed the final check. The argument planned has the
-// open changes from before the run. A change that somebody has reverted becomes a conflict, so no job repeats it.
-// One that could not be verified stays pending, and the next job compares it with the cluster again.
+// open changes from before the run, and remainder has the edits that failed the check.
+//   - A change that somebody has reverted becomes a conflict, so no job repeats it.
+//   - A change that could not be verified stays pending. The next job compares it with the cluster again.
+//   - A change that still has work left stays pending too.
 func Reopen(c journal.Cursor, planned []journal.OpenChange, remainder []plans.Unmet) journal.Cursor {
 	reverted := lists.Filter(remainder, func(u plans.Unmet) bool { return u.State == plans.Conflict })
 	unverified := lists.Filter(remainder, func(u plans.Unmet) bool { return u.State == plans.Unverified })
@@ -108,11 +110,15 @@ func canCauseEdit(key plans.Key, u plans.Unmet) bool {
 	if key == u.Key {
 		return true
 	}
-	// Two kinds of change cause edits under other keys. An absent principal removes ACLs and quotas, and a change such
-	// as a drain moves partitions.
-	isPlacement := u.CanMove() || u.Address.IsBroker()
-	canCause := key.Field == plans.FieldAbsent || (key.CanMove() && isPlacement)
-	return canCause && slices.Contains(u.Causes, key.Address)
+	if !slices.Contains(u.Causes, key.Address) {
+		return false
+	}
+	if key.Field == plans.FieldAbsent {
+		return true // An absent principal removes ACLs and quotas, which have their own keys.
+	}
+	// A change such as a drain moves partitions, which also have their own keys.
+	isPlacementEdit := u.CanMove() || u.Address.IsBroker()
+	return key.CanMove() && isPlacementEdit
 }
 
 // leftPending returns the record of a change that stays pending, with the given reason. Its plan and all of
@@ -131,19 +137,20 @@ func Stopped(c journal.Cursor, reason string, failed ...apply.Left) journal.Curs
 	for i := range c.Open {
 		if open := &c.Open[i]; open.Started && !open.Partial {
 			open.Reason = reason
-			open.Refused = slices.ContainsFunc(failed, func(part apply.Left) bool { return canWaitFor(*open, part) })
+			open.Refused = slices.ContainsFunc(failed, func(part apply.Left) bool { return canCausePart(*open, part) })
 		}
 	}
 	return c
 }
 
 // Postponed returns the cursor to save after a run that has applied its plan except for the given parts, which
-// gates have postponed. isReported is true if earlier jobs have reported all the changes that wait for these parts.
+// gates have postponed. A job reports a postponed change by failing. isReported is true if each change that is
+// postponed now has already made an earlier job fail.
 func Postponed(c journal.Cursor, parts []apply.Left) (after journal.Cursor, isReported bool) {
 	var postponed, others []journal.OpenChange
 	reportedEarlier := 0
 	for _, open := range c.Open {
-		i := slices.IndexFunc(parts, func(part apply.Left) bool { return canWaitFor(open, part) })
+		i := slices.IndexFunc(parts, func(part apply.Left) bool { return canCausePart(open, part) })
 		hasPostponedPart, hasUnfinishedRequests := i >= 0, len(open.Awaits) > 0
 		mustWait := open.Started && (hasPostponedPart || hasUnfinishedRequests)
 		if !mustWait {
@@ -168,11 +175,12 @@ func Postponed(c journal.Cursor, parts []apply.Left) (after journal.Cursor, isRe
 	return after, isReported
 }
 
-// canWaitFor reports whether a change can have caused a part of a plan, and so may have to wait for that part. The
-// change of a broker or of the balance can cause any part that is about partitions or log dirs.
-func canWaitFor(open journal.OpenChange, part apply.Left) bool {
+// canCausePart reports whether a change can have caused a part of a plan. The change of a broker or of the balance
+// can cause any part that is about partitions or log dirs.
+func canCausePart(open journal.OpenChange, part apply.Left) bool {
 	isMove := len(part.Partitions) > 0 || part.Address.IsBroker()
-	canCauseAnyMove := open.CanMove() && topicOf(open.Key) == ""
+	isTopicChange := topicOf(open.Key) != ""
+	canCauseAnyMove := open.CanMove() && !isTopicChange
 	return open.Address == part.Address || (isMove && canCauseAnyMove)
 }
 

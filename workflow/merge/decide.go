@@ -25,8 +25,8 @@ type Merge struct {
 	// with its original value.
 	Live *state.Snapshot
 	Now  time.Time
-	// IsIdle means that Live has only the metadata. There must be no new or pending change. Decide then lists
-	// the open changes as the journal has them.
+	// IsIdle marks a run that has no new or pending change. In such a run, Live has only the metadata, and
+	// Decide lists the open changes as the journal has them.
 	IsIdle bool
 }
 
@@ -88,7 +88,7 @@ func (m *Merge) Decide(makePlan Planner) (*Decision, error) {
 // has only those errors that cannot be traced to one change.
 func planChanges(changes []*change, base, head *declarations, live *state.Snapshot, makePlan Planner) *plans.Plan {
 	judge(changes, head, live)
-	closeWithoutOldValue(changes, live)
+	withholdIfOldValueUnknown(changes, live)
 	refuseUnexpectedLosses(changes, base, head, live)
 	refuseHarmfulAdoptions(changes, head, live)
 	deferUnreadable(changes, head)
@@ -108,8 +108,8 @@ func planChanges(changes []*change, base, head *declarations, live *state.Snapsh
 	}
 }
 
-// declarations returns the two sides of the diff. For the parts of the head that have errors, both sides
-// use the base, so these parts show no difference.
+// declarations returns the two sides of the diff. The head's side is built from the head followed by the base.
+// If a part of the head has errors, declare takes that part from the base, so the part shows no difference.
 func (m *Merge) declarations() (base, head *declarations) {
 	headFirst := slices.Concat(Versions{m.Head}, m.Base)
 	headFirst = slices.Compact(headFirst) // The head is in the list twice if it is also the last applied commit.
@@ -149,7 +149,7 @@ func shownKey(key plans.Key, live *state.Snapshot) plans.Key {
 
 // isSettingOfMissingTopic is like isOfMissingTopic, but false for the key of the topic's existence.
 func isSettingOfMissingTopic(key plans.Key, live *state.Snapshot) bool {
-	return shownKey(key, live) != key
+	return isOfMissingTopic(key, live) && key != plans.TopicKey(topicOf(key), plans.FieldExists, "")
 }
 
 // isOfMissingTopic reports whether a key belongs to a topic that the snapshot does not have.

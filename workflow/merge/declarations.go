@@ -27,9 +27,9 @@ type value struct {
 	context string
 	// sites has the site blocks that a placement rule depends on. See regroupsRacks.
 	sites config.Sites
-	// The remaining fields are set only for the key of an ACL. The field block identifies the principal block
-	// that declares the ACL, by its principal and its team's folder.
-	acl   *state.ACL
+	// acl is set only for the key of an ACL.
+	acl *state.ACL
+	// block is the principal and the team of the block that declares acl.
 	block config.Grantee
 }
 
@@ -46,8 +46,8 @@ type declarations struct {
 	values values
 }
 
-// declare returns the declarations of the first version. If a part of it has errors, that part is taken from
-// one of the other versions.
+// declare returns the declarations of the latest version. If a part of it has errors, that part is taken from
+// an earlier version.
 func declare(versions Versions) *declarations {
 	d := &declarations{combination: versions.combine(), values: values{}}
 	for _, b := range d.Brokers {
@@ -55,7 +55,7 @@ func declare(versions Versions) *declarations {
 	}
 	for _, p := range d.Principals {
 		for _, acl := range p.ACLs {
-			// If several versions declare the ACL, the latest one counts. Its principals come first in the list.
+			// d.Principals starts with the latest version, so the first declaration of an ACL wins.
 			if key := plans.ACLKey(acl); !d.values[key].isDeclared() {
 				d.values[key] = value{own: plans.Present, acl: &acl, block: blockOf(p)}
 			}
@@ -71,8 +71,8 @@ func declare(versions Versions) *declarations {
 // source returns the version that a key's declaration is taken from, or nil if that part has errors in every
 // version.
 //
-// The argument other is the key's value on the opposite side of the diff. If d does not declare an ACL, only that
-// value shows which principal block the ACL belongs to.
+// other is the key's value in the configuration that d is compared with. It is needed for an ACL that d does not
+// declare, to find the ACL's principal block.
 func (d *declarations) source(key plans.Key, other value) *Version {
 	v, isDeclared := d.values[key]
 	if !isDeclared {
@@ -87,7 +87,7 @@ func (d *declarations) source(key plans.Key, other value) *Version {
 	return d.versions.latest()
 }
 
-// allowDataLoss is the Item of the key for allow_data_loss, whose Field is plans.FieldConsent.
+// allowDataLoss is the name of the attribute that lets a change delete records.
 const allowDataLoss = "allow_data_loss"
 
 // consentKey returns the key of allow_data_loss in the block at an address.
@@ -139,7 +139,7 @@ func (d *declarations) topicValues(name string) values {
 		setIf(a.AllowRemote, plans.FieldConsent, "allow_remote", on)
 		setIf(a.AllowUnknownSize, plans.FieldConsent, "allow_unknown_size", on)
 	}
-	// Declares is always true for the journal's topic, but that topic follows the rules for undeclared topics.
+	// The journal's topic needs its own test, because Declares counts it as declared even without a block.
 	isJournal := name == source.Desired.Journal.Topic
 	followsUndeclaredRules := isJournal || !source.Desired.Declares(name)
 	if followsUndeclaredRules {
@@ -258,20 +258,30 @@ func asJSON(rule any) plans.OwnValue {
 	return plans.OwnValue(text)
 }
 
-// value returns what is declared for a key. If a topic's block leaves out a config, the value is plans.Absent, unless
-// ballast does not manage that config. The same is true for a block of plain values, such as a quota.
+// value returns what is declared for a key. Leaving a setting out of a block can declare that the setting must be
+// removed. The result is then plans.Absent.
 func (d *declarations) value(key plans.Key) value {
-	if !d.values[key].isDeclared() && d.declaresAbsent(key) {
-		return value{own: plans.Absent}
+	if !d.values[key].isDeclared() && d.removesIfUnset(key) {
+		return value{own: plans.Absent} // For example, a quota block leaves out one of its rates.
 	}
-	if topicOf(key) == "" {
-		return d.values[key]
+	if topic := topicOf(key); topic != "" {
+		return d.valueInTopic(topic, key)
 	}
-	v, isStated := d.topicValues(topicOf(key))[key]
-	if isStated || key.Field != plans.FieldConfig {
+	return d.values[key]
+}
+
+// valueInTopic returns what is declared for a key of a topic. If the topic's block leaves out a config that ballast
+// manages, the result is plans.Absent.
+func (d *declarations) valueInTopic(topic string, key plans.Key) value {
+	if v, isDeclared := d.topicValues(topic)[key]; isDeclared {
 		return v
 	}
-	if t := d.Topic(topicOf(key)); t != nil && !topicconfig.IsForeignKey(key.Item, t.IgnoreConfig) {
+	if key.Field != plans.FieldConfig {
+		return value{}
+	}
+	block := d.Topic(topic)
+	isManaged := block != nil && !topicconfig.IsForeignKey(key.Item, block.IgnoreConfig)
+	if isManaged {
 		return value{own: plans.Absent}
 	}
 	return value{}
@@ -300,11 +310,10 @@ func diff(base, head *declarations, live *state.Snapshot) []plans.Key {
 	compare := func(before, after values) {
 		for _, side := range []values{before, after} {
 			for key := range side {
-				// The cheap test looks only at the two maps. differs then confirms the result with declarations.value,
-				// for which a config that is missing from a block is declared absent.
-				mayDiffer := valuesDiffer(key, before[key], after[key])
-				isDifferent := mayDiffer && differs(key, base, head)
-				if isDifferent && !head.leavesAlone(key, base) {
+				if !valuesDiffer(key, before[key], after[key]) {
+					continue // This shortcut saves the slower call of differs for most keys.
+				}
+				if differs(key, base, head) && !isKeptDenyRule(key, base, head) {
 					changed[key] = true
 				}
 			}
@@ -329,12 +338,12 @@ func hasSameBlock(name string, a, b *declarations) bool {
 	return reflect.DeepEqual(first.Classes, second.Classes) && reflect.DeepEqual(first.Sites, second.Sites)
 }
 
-// leavesAlone reports whether something that base declares must stay in the cluster, although d no longer
-// declares it. That applies to the DENY rules of an absent principal.
-func (d *declarations) leavesAlone(key plans.Key, base *declarations) bool {
+// isKeptDenyRule reports whether a key is a DENY rule of an absent principal that base declares and head does not.
+// Such a rule stays in the cluster.
+func isKeptDenyRule(key plans.Key, base, head *declarations) bool {
 	acl := base.value(key).acl
 	isDeny := acl != nil && acl.Deny
-	return isDeny && !d.value(key).isDeclared() && d.isACLOfAbsentPrincipal(key)
+	return isDeny && !head.value(key).isDeclared() && head.isACLOfAbsentPrincipal(key)
 }
 
 // topicOf returns the topic that a key belongs to, or "" if it is not a topic's key.

@@ -2,34 +2,42 @@
 // pull request. Both cover only the difference between two commits, the base and the head. Everything
 // else keeps its live value, so a merge does not undo a fix that somebody has made by hand.
 //
-// A key names one declared value, such as the retention.ms of a topic. A change is a key whose value
-// differs between the base and the head. It is open until the cluster agrees with git, or a later change of
-// its key replaces it. An open change is either pending, so that each job tries it again, or held. No job
-// writes a held change, such as a conflict. The journal's cursor has the last applied commit and the open changes.
+// The package uses these terms:
+//   - A job is one run of `apply -changed`.
+//   - A key names one declared value, such as the retention.ms of a topic.
+//   - A change is a key whose value differs between the base and the head.
+//   - A change is open until the cluster agrees with git, or until a later change of its key replaces it.
+//   - A pending change is an open change that each job tries again.
+//   - A held change is an open change that no job writes, such as a conflict.
+//   - The cursor is the journal's record of the last applied commit and of the open changes.
 //
 // Read decide.go first. It runs these files, roughly in this order:
 //
 //	versions.go      replaces each team, topic or principal that has errors by its last version without errors
+//	combination.go   assembles one configuration from those versions
 //	errors.go        separates errors that block everything from those that block one part
 //	declarations.go  turns a configuration into keys and values, and compares two of them
 //	changes.go       collects the new and the open changes, and the old values that each one can overwrite
 //	judge.go         decides whether a change is done, conflicts, waits or is written
 //	values.go        does the same for quotas and broker defaults
-//	losses.go        keeps changes from deleting records that their review could not show
+//	losses.go        keeps a merge from deleting records if `plan -base` could not show that loss
 //	adoption.go      keeps a new block from harming a topic or a quota that already exists
 //	waiting.go       makes changes wait for other changes, or for errors to be corrected
 //	admit.go         finds the changes that together give a plan without errors
 //	sites.go         applies the placement rules again if a merge groups racks into other sites
 //	work.go          maps each change to the Kafka writes that must succeed before it is closed
-//	held.go          closes the conflicts and the cancelled changes that the cluster now agrees with
+//	held.go          closes a held change once the cluster agrees with git
 //	skipped.go       reports what only the commits between the base and the head declare
 //	notes.go         reports what is not applied
 //	cursor.go        records the result of the run
 //
 // assess.go judges the open changes for `ballast drift` with the same parts.
 //
-// review.go uses the same parts for a pull request. review_snapshot.go first adds the merges that its snapshot
-// lacks. review_losses.go and review_pending.go find the records that its merge can delete.
+// review.go uses the same parts for a pull request. review_snapshot.go first brings an older snapshot up to the
+// base. review_losses.go and review_pending.go find the records that the pull request can delete.
+// review_policies.go finds the policy failures that the pull request adds.
+//
+// teams_at_fault.go finds the teams that cause an error of the whole plan, such as a full disk.
 //
 // A new kind of key needs a row in plans.Fields, its live value in plans.Key.Read, its declared value in
 // declarations.go, and its request in work.go.

@@ -34,10 +34,12 @@ func SharedErrors(l *config.Loaded) []diag.Diagnostic {
 	return slices.DeleteFunc(errs, IsIsolated)
 }
 
-// ownErrors returns the head's isolated errors (see IsIsolated) that are blamed on the commits since the base. An
-// error is blamed on them in two cases:
-//   - Its team, topic or principal had no errors in the base. In an unusable base, every team counts as having errors.
-//   - Its team's folder has changed. Nobody can see the effect of a change to a folder that cannot be read.
+// ownErrors returns the head's isolated errors (see IsIsolated) that are blamed on the commits since the base.
+//
+// An error is old if its address or its team already had an error in the base. If the whole base is unusable, the
+// errors of all teams are old. An error that is not old is always blamed on the commits.
+//
+// An old error is blamed on them only if they change the team's folder. The error hides what that change would do.
 func ownErrors(base, head *Version) []diag.Diagnostic {
 	hadErrors := map[string]bool{}
 	for _, d := range lists.Filter(base.Diagnostics, IsIsolated) {
@@ -48,16 +50,19 @@ func ownErrors(base, head *Version) []diag.Diagnostic {
 		if !IsIsolated(d) {
 			return false
 		}
-		team := plans.Address(d.Address).Team(head.Desired)
+		team := addressOf(d).Team(head.Desired)
 		teamWasBroken := hadErrors[string(plans.TeamAddress(team))] || (isBaseUnusable && team != "")
-		wasBroken := hadErrors[d.Address] || teamWasBroken
+		isOld := hadErrors[d.Address] || teamWasBroken
 		hasFolderChanged := base.folders[team] != head.folders[team]
-		return !wasBroken || hasFolderChanged
+		return !isOld || hasFolderChanged
 	})
 }
 
-// newWarnings returns the warnings that are new in the head, but outside of the plan's scope. A block that
-// has no effect changes no setting, so it is not in the scope. Its author must still see the warning about it.
+// newWarnings returns the head's warnings that are outside of the plan's scope. It leaves out those that the base
+// has too, and those in shown, which the plan already reports.
+//
+// For example, a new block has no effect. It changes no setting, so it is outside of the scope. Its author must
+// still see the warning.
 func newWarnings(base, head *Version, scope plans.Scope, shown []diag.Diagnostic) []diag.Diagnostic {
 	identify := func(d diag.Diagnostic) [3]string { return [3]string{d.Address, d.File, d.Summary} }
 	isKnown := lists.Set(lists.Map(slices.Concat(base.Diagnostics, shown), identify))
@@ -77,6 +82,7 @@ func reasonOf(d diag.Diagnostic) string {
 func isOldUnreadFile(d diag.Diagnostic, base, head *Version) bool {
 	folder, _, _ := strings.Cut(strings.TrimPrefix(d.File, hclfile.TeamsFolder), "/")
 	isSame := func(old diag.Diagnostic) bool { return old.Code == d.Code && old.File == d.File }
-	isUntouched := base.folders[folder] == head.folders[folder] // Outside of the teams' folders, both sides are "".
+	// If folder is not the name of a team, neither map has it, and it counts as untouched.
+	isUntouched := base.folders[folder] == head.folders[folder]
 	return d.Code == "file_not_read" && isUntouched && slices.ContainsFunc(base.Diagnostics, isSame)
 }

@@ -14,22 +14,23 @@ import (
 
 // hold returns the record of a change that no job tries again. The record has no expected values, so the
 // change cannot overwrite anything.
-func hold(k journal.OpenChange, cause journal.Cause, reason string) journal.OpenChange {
+func hold(open journal.OpenChange, cause journal.Cause, reason string) journal.OpenChange {
 	return journal.OpenChange{
-		Key: k.Key, Cause: cause, Reason: reason,
-		Since: k.Since, SinceDir: k.SinceDir, SinceTree: k.SinceTree, Opened: k.Opened, TopicID: k.TopicID,
+		Key: open.Key, Cause: cause, Reason: reason,
+		Since: open.Since, SinceDir: open.SinceDir, SinceTree: open.SinceTree, Opened: open.Opened, TopicID: open.TopicID,
 	}
 }
 
 // holdConflict holds a pending change that this run has found to conflict. It leaves other changes as they are.
 func (c *change) holdConflict() {
-	if c.IsPending() {
-		c.OpenChange = hold(c.OpenChange, journal.CauseConflict, c.conflict)
-		// The journal does not keep two kinds of conflict, because they could stay open forever.
-		lacksOldValue := c.oldVersion == nil // No later job could confirm from git that the key has changed.
-		isNoLongerManaged := c.isRemovedWithBlock()
-		c.isReportedOnce = lacksOldValue || isNoLongerManaged
+	if !c.IsPending() {
+		return
 	}
+	c.OpenChange = hold(c.OpenChange, journal.CauseConflict, c.conflict)
+	// Most conflicts stay open in the journal until somebody resolves them. These are only reported, and then dropped:
+	//   - The old declaration has errors in every version, so git cannot show that the key has changed at all.
+	//   - The value's block was removed, as with a quota. The live value stays, and ballast no longer manages it.
+	c.isReportedOnce = c.oldVersion == nil || c.isRemovedWithBlock()
 }
 
 func splitPending(changes []*change) (pending, held []*change) {
@@ -37,10 +38,13 @@ func splitPending(changes []*change) (pending, held []*change) {
 	return lists.Filter(changes, (*change).IsPending), lists.Filter(changes, isHeld)
 }
 
-// recheck sets the verdict of each held change to done or conflicts. A change stays open if its declaration
+// staysHeld is the verdict of a held change that remains open, whether it conflicts, was cancelled or was skipped.
+const staysHeld = conflicts
+
+// recheck sets the verdict of each held change to done or staysHeld. A change stays held if its declaration
 // or its live value cannot be read. The pending changes must already have their verdicts.
 //
-// A job with nothing to apply does not recheck, so it can list a conflict that somebody has resolved by hand.
+// A job with nothing to apply skips the recheck. Its notes may thus still list a conflict that was resolved by hand.
 func (m *Merge) recheck(held, pending []*change, head *declarations) {
 	if m.IsIdle {
 		return
@@ -51,25 +55,25 @@ func (m *Merge) recheck(held, pending []*change, head *declarations) {
 		rejudged := *c // judge modifies the change, so it gets a copy.
 		rejudged.judge(head, m.Live)
 		switch {
-		case head.source(c.Key, c.before) == nil: // Its declaration cannot be read, so it stays open.
-			c.verdict = conflicts
+		case head.source(c.Key, c.before) == nil: // Its declaration cannot be read.
+			c.verdict = staysHeld
 		case c.Field == plans.FieldAbsent: // This is an absent_principal block.
 			if keepsAccess(c.Key, head, covered, m.Live) {
-				c.verdict = conflicts
+				c.verdict = staysHeld
 			} else {
 				c.verdict = done
 			}
 		case rejudged.verdict == done:
 			c.verdict = done
-		case c.isRemovedWithBlock(): // The value is no longer managed.
+		case c.isRemovedWithBlock(): // The block is gone, and no job retries the removal. The live value stays.
 			c.verdict = done
-		case c.revokes() && head.isACLOfAbsentPrincipal(c.Key): // The absent_principal block has a change of its own.
-			c.verdict = done
+		case c.revokes() && head.isACLOfAbsentPrincipal(c.Key):
+			c.verdict = done // The change of the absent_principal block takes over: it covers all of the principal's ACLs.
 		case !c.CanConflict(): // The key has no live value to compare with.
-			c.verdict = conflicts // recheckRules can still close the change.
+			c.verdict = staysHeld // recheckRules can still close the change.
 			rules = append(rules, c)
 		default:
-			c.verdict = conflicts
+			c.verdict = staysHeld
 			if c.Cause == journal.CauseConflict {
 				c.Reason = cmp.Or(rejudged.conflict, c.Reason) // The note should show the current live value.
 			}
@@ -86,10 +90,11 @@ func (m *Merge) recheckRules(rules []*change, head *declarations) {
 	}
 	scope := plans.OnlyKeys(lists.Map(rules, func(c *change) plans.Key { return c.Key }))
 	p := planner.Make(desiredFor(rules, &head.Desired), m.Live, planner.Options{Scope: scope, OnlyEdits: true})
-	w, hasError := workOf(p), addressesWithErrors(p)
+	w := workOf(p)
+	hasError := addressesWithErrors(p)
+	const wholePlan plans.Address = ""
 	for _, c := range rules {
 		needsWork := w.causesEdits[c.Address] || w.unfinished[c.Key] != ""
-		const wholePlan plans.Address = ""
 		isUncertain := hasError[c.Address] || hasError[wholePlan]
 		if !needsWork && !isUncertain {
 			c.verdict = done
@@ -97,7 +102,7 @@ func (m *Merge) recheckRules(rules []*change, head *declarations) {
 	}
 }
 
-// coveredKeys marks the keys that a run applies or reports, which are those of all changes that are not done.
+// coveredKeys marks the keys that a run takes care of. The run applies or reports each change that is not done yet.
 func coveredKeys(changes []*change) map[plans.Key]bool {
 	covered := map[plans.Key]bool{}
 	for _, c := range changes {

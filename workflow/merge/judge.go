@@ -24,7 +24,7 @@ type verdict int
 
 const (
 	done      verdict = iota + 1 // The cluster agrees with git.
-	conflicts                    // The change is never written: it has a change.conflict, or is already held.
+	conflicts                    // No part of the change is written: it has a change.conflict, or is already held.
 	waits                        // The change stays pending, and has a Reason.
 	writes                       // The change goes into the plan.
 )
@@ -94,9 +94,10 @@ func (c *change) endsDemotion() bool {
 func (c *change) judgeTopic(head *declarations, live *state.Snapshot) {
 	name := topicOf(c.Key)
 	t, now := live.Topic(name), c.Read(live)
+	// A config has a single live value, if its topic exists. A replication factor or a placement rule has none.
 	hasSingleLiveValue := now.Value != ""
-	isStoredInCluster := c.CanConflict() // A placement rule, for example, is not.
-	setsValue := isStoredInCluster && c.target.own != plans.Absent
+	// Only a value that the cluster stores can conflict. The cluster does not store placement rules, for example.
+	setsStoredValue := c.CanConflict() && c.target.own != plans.Absent
 	switch {
 	case now.IsUnknown():
 		c.wait(now.WhyUnknown)
@@ -104,7 +105,7 @@ func (c *change) judgeTopic(head *declarations, live *state.Snapshot) {
 		c.refuse("the topic was deleted and created again since the merge")
 	case hasSingleLiveValue:
 		c.compare(now.Value, c.target.own)
-	case t == nil && setsValue:
+	case t == nil && setsStoredValue:
 		c.refuse("the topic does not exist")
 	case t == nil: // Without the topic, there is nothing to remove or to place.
 		c.verdict = done
@@ -189,7 +190,8 @@ func (c *change) judgeFactor(t *state.Topic, block *config.Topic) {
 		isOpen := false
 		switch {
 		case isPinned: // A pin decides the number of replicas by itself.
-		case hasTargetFactor: // The partition is done, unless its move to the target is still in progress.
+			isOpen = false
+		case hasTargetFactor: // An open partition stays open until its move ends. A closed partition stays closed.
 			isOpen = p.InFlight() && !wasClosed
 		case wasClosed, !c.IsPending(): // No run writes a closed partition, or a held change.
 			differing = append(differing, p.ID)
@@ -206,7 +208,7 @@ func (c *change) judgeFactor(t *state.Topic, block *config.Topic) {
 			c.Closed = append(c.Closed, p.ID)
 		}
 	}
-	// A change has only one message for its conflict. If several of these apply, the last one is reported.
+	// A change has only one message for its conflict, so each message below replaces the previous one.
 	if len(differing) > 0 {
 		c.refuse(describeFactors(t, differing) + ", declared " + c.Show(c.target.own))
 	}
@@ -214,10 +216,13 @@ func (c *change) judgeFactor(t *state.Topic, block *config.Topic) {
 		c.markPossiblyReverted(describeFactors(t, possiblyReverted))
 	}
 	if len(unexpected) > 0 {
-		c.refuseUnexpected(describeFactors(t, slices.Concat(unexpected, possiblyReverted)), c.ShowApart(c.Expected...))
+		// This message also names the partitions of the possiblyReverted message, which it replaces.
+		named := slices.Concat(unexpected, possiblyReverted)
+		c.refuseUnexpected(describeFactors(t, named), c.ShowApart(c.Expected...))
 	}
 	if len(c.partitions) > 0 {
-		c.verdict = writes // The open partitions are written even if others conflict.
+		// The open partitions are written even if others conflict. c.conflict stays set for those others.
+		c.verdict = writes
 	}
 }
 
@@ -252,8 +257,9 @@ func (c *change) judgeACL(head *declarations, live *state.Snapshot) {
 // judgeRevocation judges the change of an ACL that is no longer declared. now is plans.Present or plans.Absent.
 func (c *change) judgeRevocation(now plans.OwnValue, head *declarations, live *state.Snapshot) {
 	isAlreadyRevoked := now == plans.Absent && c.expects(plans.Present)
+	isPartlyRevoked := isAlreadyRevoked && len(c.implied(live.Access)) > 0
 	switch {
-	case isAlreadyRevoked && len(c.implied(live.Access)) > 0:
+	case isPartlyRevoked:
 		// The ACL is gone, but an ACL that it implies is left. For example, Read is revoked, and Describe is not.
 		c.verdict = writes
 	case head.implies(c.acl()): // Another declared ACL gives the same right, so this one can stay.

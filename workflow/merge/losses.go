@@ -11,7 +11,7 @@ import (
 
 // This file keeps a merge from deleting records that its review could not show. A review sees only git and an
 // older snapshot. So consent, such as allow_data_loss, is not enough to delete records. The live value must also
-// be the one that git declares, and the topic must have no errors in the head.
+// be the value that git declared before the change, and the topic must have no errors in the head.
 //
 // A limit is a setting that can delete records, such as retention.ms.
 
@@ -48,13 +48,16 @@ func writtenLimits(changes []*change) [][]*change {
 	return lists.GroupBy(written, func(c *change) plans.Address { return c.Address })
 }
 
-// refuseUnexpectedLosses marks a change as a conflict if it would delete records by overwriting a live value
-// that no commit declares. For example, a review shows a new topic, and somebody creates it before the merge.
+// refuseUnexpectedLosses marks a change as a conflict if it would delete records, and the cluster is not as git
+// describes it. For a topic config, there are three cases:
+//   - Git declares the topic or the config for the first time, but the topic already exists.
+//   - The topic inherits the old or the new value, and the cluster's default differs from the declared default.
+//   - The change removes the topic's override, and somebody has set the cluster's default by hand.
 func refuseUnexpectedLosses(changes []*change, base, head *declarations, live *state.Snapshot) {
-	isNewBlock := map[plans.Address]bool{}
+	changesExistence := map[plans.Address]bool{}
 	for _, c := range changes {
 		if c.Field == plans.FieldExists {
-			isNewBlock[c.Address] = true
+			changesExistence[c.Address] = true
 		}
 	}
 	inheritance := state.NewInheritance(live)
@@ -69,28 +72,31 @@ func refuseUnexpectedLosses(changes []*change, base, head *declarations, live *s
 		}
 		transition := plans.NewConfigTransition(t, lists.Map(limits, (*change).configChange), inheritance)
 		for _, c := range limits {
-			loss, override := transition.Loss(c.Item).String(), plans.Override(t, c.Item)
+			loss := transition.Loss(c.Item).String()
+			override := plans.Override(t, c.Item)
 			if loss == "" {
 				continue
 			}
 			isReset := c.target.own == plans.Absent
 			dependsOnDefault := override == plans.Absent || isReset // The topic inherits either the old or the new value.
-			// A new block can already have an old value: one merge adds the block and stays pending, and the next edits it.
-			newBlockFindsOtherValue := isNewBlock[c.Address] && !c.Same(override, c.before.own)
+			isFirstDeclaration := !c.before.isDeclared()
+			// Example: merge 1 adds a topic with a retention of 7 days, and stays pending. Merge 2 sets 1 day. If the live
+			// topic does not have 7 days, it differs from what merge 1 would have created.
+			differsFromPendingTopic := changesExistence[c.Address] && !c.Same(override, c.before.own)
 			switch {
-			case !c.before.isDeclared(), newBlockFindsOtherValue:
+			case isFirstDeclaration, differsFromPendingTopic:
 				c.refuseLoss("the topic already exists, and the config is "+c.showLive(override), loss)
-			case dependsOnDefault && isDefaultUnexpected(c.Item, base, head, live):
+			case dependsOnDefault && hasDefaultDrifted(c.Item, base, head, live):
 				c.refuseLoss("its default is not as broker_defaults declares", loss)
-			case isReset && isDefaultUndeclared(c.Item, head, inheritance):
+			case isReset && isDefaultSetByHand(c.Item, head, inheritance):
 				c.refuseLoss("the cluster has a default that broker_defaults does not declare", loss)
 			}
 		}
 	}
 }
 
-// refuseUnexpectedDefaults is refuseUnexpectedLosses for the changes of the broker defaults. A new block expects
-// that the cluster has no default.
+// refuseUnexpectedDefaults is refuseUnexpectedLosses for the changes of the broker defaults. It refuses a change
+// that would delete records by overwriting a live default that git did not declare before.
 func refuseUnexpectedDefaults(limits []*change, live *state.Snapshot) {
 	for i, edit := range inheritedEdits(limits, live) {
 		c := limits[i]
@@ -107,9 +113,9 @@ func (c *change) refuseLoss(found, loss string) {
 	c.refuse(found + ". The new value would delete " + loss)
 }
 
-// isDefaultUnexpected reports whether the base declares the default of a topic config, and the cluster's default
+// hasDefaultDrifted reports whether the base declares the default of a topic config, and the cluster's default
 // matches neither the base nor the head.
-func isDefaultUnexpected(name string, base, head *declarations, live *state.Snapshot) bool {
+func hasDefaultDrifted(name string, base, head *declarations, live *state.Snapshot) bool {
 	key := defaultKey(name)
 	now := key.Read(live)
 	if now.IsUnknown() || !base.value(key).isDeclared() {
@@ -124,9 +130,9 @@ func defaultKey(name string) plans.Key {
 	return plans.ValueKey(state.Entity{Block: state.BrokerDefaults.Block}, info.Broker)
 }
 
-// isDefaultUndeclared reports whether somebody has set the cluster's default of a topic config by hand. That
+// isDefaultSetByHand reports whether somebody has set the cluster's default of a topic config by hand. That
 // default may have changed since the review, so a reset could delete more records than the review showed.
-func isDefaultUndeclared(name string, head *declarations, inheritance *state.Inheritance) bool {
+func isDefaultSetByHand(name string, head *declarations, inheritance *state.Inheritance) bool {
 	inherited, _ := inheritance.Inherited(name)
 	// On a hosted cluster, the service sets the defaults.
 	isSetByOperator := inherited.Source == state.SourceCluster && !head.Cluster.Hosted

@@ -62,9 +62,13 @@ func (c *change) note(cause journal.Cause, reason string, live *state.Snapshot) 
 	}
 	if cause == journal.CausePending {
 		n.Key = shownKey(c.Key, live)
-		n.Own = n.Own || c.Started
-	} else if c.target.isDeclared() && !c.removesPartitions(live) {
-		// No job retries this change, but a person can apply it by hand.
+		isInThisPlan := c.Started
+		n.Own = n.Own || isInThisPlan
+		return n
+	}
+	// The change is held, so no job retries it.
+	canApplyByHand := c.target.isDeclared() && !c.removesPartitions(live)
+	if canApplyByHand {
 		n.Target = shownKey(c.Key, live).Target()
 		if c.wouldDeleteRecords(live) {
 			n.Reason += ". Overwriting it deletes records, which needs allow_data_loss in its block"
@@ -127,9 +131,9 @@ func droppedNotes(keys []plans.Key) Notes {
 	})
 }
 
-// AddDrift adds notes about the differences that the plan p leaves alone. The argument drift is a plan for
-// the whole configuration. Unless showsAll is true, AddDrift adds only the undeclared ACLs of the principals
-// that p changes.
+// AddDrift adds notes about the differences that this run leaves alone. p is the plan of this run, and drift is a plan
+// for the whole configuration. Unless showsAll is true, AddDrift notes only the undeclared ACLs of the principals in
+// the scope of p.
 func (n *Notes) AddDrift(p, drift *plans.Plan, showsAll bool) {
 	lastLabel := map[plans.Key]Label{}
 	for _, note := range *n {
@@ -141,7 +145,8 @@ func (n *Notes) AddDrift(p, drift *plans.Plan, showsAll bool) {
 		isUndeclaredACL := e.ACL != nil && e.After == plans.Absent
 		isPartOfCreation := e.Change != nil && e.Change.Action == plans.Create && e.Field != plans.FieldExists
 		isWanted := showsAll || (isUndeclaredACL && p.Scope.Has(e.Address))
-		if p.Scope.Covers(&e) || !isWanted {
+		isPartOfThisRun := p.Scope.Covers(&e)
+		if isPartOfThisRun || !isWanted {
 			continue
 		}
 		switch {
@@ -162,8 +167,8 @@ func (n *Notes) AddDrift(p, drift *plans.Plan, showsAll bool) {
 	// Some drift shows up as an error instead of an edit, such as more partitions than are declared.
 	for _, d := range drift.Diagnostics {
 		key := plans.Key{Address: plans.Address(d.Address)}
-		isMergeNoteOfAddress := func(note Note) bool { return note.Address == key.Address && note.Label != Drift }
-		if showsAll && IsIsolated(d) && !slices.ContainsFunc(*n, isMergeNoteOfAddress) {
+		explainsError := func(note Note) bool { return note.Address == key.Address && note.Label != Drift }
+		if showsAll && IsIsolated(d) && !slices.ContainsFunc(*n, explainsError) {
 			*n = append(*n, Note{Key: key, Label: Drift, Reason: d.Summary})
 		}
 	}
@@ -177,8 +182,10 @@ func (n Notes) With(label Label) Notes {
 	return lists.Filter(n, func(note Note) bool { return note.Label == label })
 }
 
-// Unmet returns the entries of p.Unmet whose state is Exempt, and an entry for each of the job's own notes. It leaves
-// out the other open changes, so that earlier merges do not fail the job.
+// Unmet returns the list that replaces p.Unmet in a run after a merge, so that earlier merges do not fail the run.
+// The list has:
+//   - the Exempt entries of p.Unmet, unchanged;
+//   - a Waiting or Blocked entry for each note whose field Own is true.
 func (n Notes) Unmet(p *plans.Plan) []plans.Unmet {
 	unmet := lists.Filter(p.Unmet, func(u plans.Unmet) bool { return u.State == plans.Exempt })
 	isBlocked := workOf(p).blocked

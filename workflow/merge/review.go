@@ -43,9 +43,26 @@ func (pr *PullRequest) Review(makePlan Planner) *plans.Plan {
 	r := &reviewer{live: live, inheritance: state.NewInheritance(live), applied: sync.OnceValue(pr.appliedDeclarations)}
 	r.base, r.head = m.declarations()
 	changes := m.newChanges(r.base, r.head)
-	judge(changes, r.head, live)
-	refuseUnexpectedLosses(changes, r.base, r.head, live)
-	refuseHarmfulAdoptions(changes, r.head, live)
+
+	r.setVerdicts(pr, changes)
+	r.buildPlan(pr, changes, makePlan)
+	// A broker default must wait if it deletes records of a topic whose declaration has errors. The plan is already
+	// made, so it still shows such a default. warnOfChanges then warns that the default waits.
+	deferUnreadableLosses(changes, pr.Head, live)
+
+	// These changes of earlier merges delete records, and wait for an error that this pull request corrects.
+	released := r.releasedLosses(pr, changes, makePlan)
+	r.listKeys(slices.Concat(changes, released))
+	r.addWarningsAndErrors(pr, changes, makePlan)
+	r.plan.Errored = diag.HasErrors(r.plan.Diagnostics)
+	return r.plan
+}
+
+// setVerdicts decides which changes go into the review's plan.
+func (r *reviewer) setVerdicts(pr *PullRequest, changes []*change) {
+	judge(changes, r.head, r.live)
+	refuseUnexpectedLosses(changes, r.base, r.head, r.live)
+	refuseHarmfulAdoptions(changes, r.head, r.live)
 	for _, c := range changes {
 		r.planAnyway(c)
 		if pr.Live == nil { // Without a snapshot, no conflict can be predicted.
@@ -53,16 +70,19 @@ func (pr *PullRequest) Review(makePlan Planner) *plans.Plan {
 		}
 	}
 	deferUnreadable(changes, r.head)
-	units := slices.DeleteFunc(unitsOf(changes, r.head, live), func(u *unit) bool { return pr.unplanned[u.address] })
+}
+
+// buildPlan sets r.plan to the plan for the changes, with the changed blocks and the diagnostics of the files.
+func (r *reviewer) buildPlan(pr *PullRequest, changes []*change, makePlan Planner) {
+	units := slices.DeleteFunc(unitsOf(changes, r.head, r.live), func(u *unit) bool { return pr.unplanned[u.address] })
 	r.plan = makePlan(desiredFor(changes, &r.head.Desired), scopeOf(units))
 	comparedWith := cmp.Or(pr.Base.latest(), pr.Target)
 	r.plan.Review = &plans.Review{Blocks: config.ChangedBlocks(comparedWith.Loaded, pr.Head.Loaded)}
 	r.plan.Diagnostics = pr.withDiagnosticsOfFiles(r.plan)
-	// This comes after makePlan, so the plan still shows the broker defaults that must wait.
-	deferUnreadableLosses(changes, pr.Head, live)
-	// Correcting an error can let a pending change of an earlier merge delete records. See review_pending.go.
-	released := r.releasedLosses(pr, changes, makePlan)
-	r.listKeys(slices.Concat(changes, released))
+}
+
+// addWarningsAndErrors adds the diagnostics that only a review has. Call listKeys first.
+func (r *reviewer) addWarningsAndErrors(pr *PullRequest, changes []*change, makePlan Planner) {
 	r.warnOfClients(makePlan)
 	r.warnOfChanges(changes)
 	r.warnOfBase(pr, changes)
@@ -73,8 +93,6 @@ func (pr *PullRequest) Review(makePlan Planner) *plans.Plan {
 	if pr.Live != nil && len(pr.Base) > 0 && len(r.head.Policies) > 0 {
 		r.checkPolicies()
 	}
-	r.plan.Errored = diag.HasErrors(r.plan.Diagnostics)
-	return r.plan
 }
 
 // withDiagnosticsOfFiles returns a plan's diagnostics, together with those that the pull request adds to the files.
@@ -114,12 +132,14 @@ type reviewer struct {
 // The cluster may have the expected value at the time of the merge, so whoever reviews the pull request must
 // see the cost and the errors.
 //
-// These changes stay out of the plan:
+// Two kinds of changes always stay out of the plan:
+//   - A harmful adoption. See adoption.go.
 //   - A conflicting config that can delete records. No merge overwrites the unexpected value, so planning from it
 //     would show a loss that cannot happen. lossOf uses the value in the base instead.
-//   - A harmful adoption. See adoption.go.
-//   - A conflict about an ACL, about the existence of a topic, or about a topic that the snapshot lacks.
-//   - A revocation that waits because the snapshot does not show the ACL.
+//
+// Of the other changes, these go into the plan:
+//   - A conflict about a plain value, or about a setting of a topic that the snapshot has.
+//   - A change that waits, unless it revokes an ACL.
 func (r *reviewer) planAnyway(c *change) {
 	hasConflict := c.conflict != ""
 	conflictCanDeleteRecords := hasConflict && c.setsLimit()
@@ -127,7 +147,7 @@ func (r *reviewer) planAnyway(c *change) {
 		return
 	}
 	isPlainValue := c.Field == plans.FieldValue // A quota is an example.
-	isSettingOfLiveTopic := !r.lacksTopic(c) && c.Field != plans.FieldExists
+	isSettingOfLiveTopic := r.isOfLiveTopic(c) && c.Field != plans.FieldExists
 	plansDespiteConflict := hasConflict && (isPlainValue || isSettingOfLiveTopic)
 	plansDespiteWaiting := c.verdict == waits && !c.revokes()
 	if plansDespiteConflict || plansDespiteWaiting {
@@ -137,6 +157,9 @@ func (r *reviewer) planAnyway(c *change) {
 }
 
 // listKeys fills Review.Keys with the changes that a reviewer should see, the most dangerous first.
+//
+// It also fills r.losses. The line for a block's allow_data_loss depends on the losses recorded so far. So the block's
+// configs must come before its allow_data_loss in changes, as they do in the result of newChanges.
 func (r *reviewer) listKeys(changes []*change) {
 	addsOrRemovesBlock := map[plans.Address]bool{}
 	for _, c := range changes {
@@ -155,8 +178,6 @@ func (r *reviewer) listKeys(changes []*change) {
 			keys = append(keys, k)
 		}
 		if loses {
-			// The order matters: isListed and lossOf read r.losses when they get to a block's allow_data_loss. The
-			// block's configs sort before that key, so their losses are already recorded.
 			r.losses[c.Address] = append(r.losses[c.Address], c.Item)
 		}
 	}
@@ -180,23 +201,24 @@ func (r *reviewer) isListed(c *change, addsOrRemovesBlock, loses bool) bool {
 		return false
 	case addsOrRemovesBlock && c.Field != plans.FieldExists:
 		// The block's line stands for its settings, except for those that change a topic which already exists.
-		isEmptyRule := c.target.own == "{}" // This is the JSON of placement rules that the block does not set.
-		return c.verdict == writes && !r.lacksTopic(c) && !isEmptyRule
+		const noPlacementRules = "{}" // This is the JSON of placement rules that the block does not set.
+		return c.verdict == writes && r.isOfLiveTopic(c) && c.target.own != noPlacementRules
 	}
 	return true
 }
 
-// isConsentListed is isListed for an attribute that gives consent, such as allow_data_loss.
-func (r *reviewer) isConsentListed(c *change, addsOrRemovesBlock, loses bool) bool {
+// isConsentListed is isListed for an attribute that gives consent, such as allow_data_loss. Consent deletes nothing by
+// itself. The argument allowsPendingLoss is true if it lets a pending change of an earlier merge delete records.
+func (r *reviewer) isConsentListed(c *change, addsOrRemovesBlock, allowsPendingLoss bool) bool {
 	switch {
-	case loses && c.Item == allowDataLoss:
-		return true // The consent lets the pending changes of earlier merges go ahead, and those have no line.
-	case loses && c.oldVersion == nil:
+	case allowsPendingLoss && c.Item == allowDataLoss:
+		return true // The pending change has no line, so this line must show the loss.
+	case allowsPendingLoss && c.oldVersion == nil:
 		return true // The block's old declaration is unknown, so the block itself may have no line.
 	case addsOrRemovesBlock:
 		return false // The block's line stands for the consent.
 	case c.Item == allowDataLoss && len(r.losses[c.Address]) > 0:
-		return false // The config that deletes records already has a line.
+		return false // The consent is for a config that the pull request changes. That config has a line.
 	}
 	return true
 }
@@ -211,8 +233,8 @@ func (r *reviewer) followsUnmanagedBlock(c *change) bool {
 	return isUndeclared && isPlacement && isGainedOrLost
 }
 
-// lacksTopic reports whether the snapshot lacks the topic of a change. It is also true if the key is not a topic's.
-func (r *reviewer) lacksTopic(c *change) bool { return r.live.Topic(topicOf(c.Key)) == nil }
+// isOfLiveTopic reports whether a change is about a topic that the snapshot has.
+func (r *reviewer) isOfLiveTopic(c *change) bool { return r.live.Topic(topicOf(c.Key)) != nil }
 
 // declaredWords words the old and the new declaration of a change. A side on which the key is not declared is "".
 func (c *change) declaredWords() (before, after string) {
@@ -276,7 +298,7 @@ func (r *reviewer) warnOfChanges(changes []*change) {
 		case c.Reason == inheritorHasErrors:
 			r.warn(name, "awaits_repair", "The merge cannot change "+c.Words()+" yet",
 				"It deletes records of a topic whose block or folder has errors. The change is pending until a merge fixes them.")
-		case c.Field == plans.FieldExists && !c.target.isDeclared() && !r.lacksTopic(c):
+		case c.Field == plans.FieldExists && !c.target.isDeclared() && r.isOfLiveTopic(c):
 			r.warn(name, "no_longer_declared", fmt.Sprintf("Topic %q is no longer declared, but stays in the cluster", name),
 				"To delete it, declare it with an absent_topic block.")
 		}
@@ -296,13 +318,15 @@ func (r *reviewer) warnOfBase(pr *PullRequest, changes []*change) {
 		}
 	}
 	unknown := r.base.unknownIn(pr.Head)
+	isTargetReplaced := len(pr.Base) > 0 && pr.Base.latest() != pr.Target // The whole target commit is unusable.
+	if isTargetReplaced && len(unknown) == 0 {
+		commits = append(commits, pr.Base.latest().Commit)
+	}
 	switch {
 	case len(pr.Base) == 0:
 		r.warn("", "base_unreadable", "This configuration cannot be read in the base commit", withSnapshot)
 	case len(unknown) > 0:
 		r.warn("", "base_unreadable", "In the base branch, ballast cannot read "+phrase.List("%s", unknown), withSnapshot)
-	case pr.Base.latest() != pr.Target: // The whole target commit is unusable.
-		commits = append(commits, pr.Base.latest().Commit)
 	}
 	if len(commits) > 0 {
 		r.warn("", "base_replaced", "This review also shows earlier merges that are not applied yet",

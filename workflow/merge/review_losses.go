@@ -28,9 +28,11 @@ func (r *reviewer) lossOf(c *change) string {
 	if c.isUnexpectedLoss { // The merge will refuse the change.
 		return ""
 	}
-	// Declaring a value that the cluster already has needs no consent. If the block gives consent anyway, the loss is
-	// shown, because somebody can restore the old value before the merge.
-	if !r.isAllowed(c) && r.declaresFixByHand(c) {
+	// Suppose that somebody has lowered retention.ms by hand, and the change declares that value. The change deletes
+	// nothing, so it needs no consent. With consent, the merge would also lower a retention.ms that is raised again
+	// after the snapshot. So the loss is shown only with consent.
+	hasConsent := r.isAllowed(c)
+	if !hasConsent && r.declaresFixByHand(c) {
 		return ""
 	}
 	_, isInValueBlock := c.Address.Entity() // The key is a value or the consent of a block such as broker_defaults.
@@ -47,16 +49,22 @@ func (r *reviewer) lossOf(c *change) string {
 	return ""
 }
 
-// mayHaveRecords reports whether the topic that a change deletes can have records. A topic that is in neither
-// the base nor the snapshot can still be created before the merge. Such a topic counts only if its absent_topic
-// block allows deleting records, for example with max_bytes.
+// mayHaveRecords reports whether the topic that a change deletes can have records at the merge. That is so if:
+//   - its absent_topic block gives consent, such as max_bytes. Somebody can still create the topic before the merge.
+//   - the base declares the topic.
+//   - the snapshot has the topic.
 func (r *reviewer) mayHaveRecords(c *change) bool {
-	for key := range r.head.topicValues(topicOf(c.Key)) {
+	return r.head.givesConsent(topicOf(c.Key)) || c.before.isDeclared() || r.isOfLiveTopic(c)
+}
+
+// givesConsent reports whether a topic's declaration has an attribute that allows deleting records.
+func (d *declarations) givesConsent(topic string) bool {
+	for key := range d.topicValues(topic) {
 		if key.Field == plans.FieldConsent {
 			return true
 		}
 	}
-	return c.before.isDeclared() || !r.lacksTopic(c)
+	return false
 }
 
 // configLoss is lossOf for a topic's config. It takes the loss from the plan if the plan has one. Otherwise it
@@ -88,15 +96,16 @@ func (r *reviewer) configLoss(c *change) string {
 //
 // A review cannot tell a pending change from one that was applied and then undone by hand. So it can warn needlessly.
 func (r *reviewer) lossByNewConsent(c *change) string {
-	lowersMaxBytes := c.target.own.Int() < c.before.own.Int() // No other consent is a number.
+	lowersMaxBytes := c.Item == "max_bytes" && c.target.own.Int() < c.before.own.Int()
 	if !c.target.isDeclared() || lowersMaxBytes {
 		return ""
 	}
 	name := topicOf(c.Key)
 	live, block := r.live.Topic(name), r.head.Topic(name)
 	isDeclaredAbsent := block == nil
-	isOldDeclarationKnown := c.oldVersion != nil // Otherwise, errors in the base can hide an existing block.
-	isNewBlock := r.base.Topic(name) == nil && isOldDeclarationKnown
+	isMissingInBase := r.base.Topic(name) == nil
+	mayBeHiddenByErrors := c.oldVersion == nil // A block with errors is missing in the base, too.
+	isNewBlock := isMissingInBase && !mayBeHiddenByErrors
 	switch {
 	case isDeclaredAbsent && live != nil && live.Size().Known:
 		return allRecords + " (" + findings.SizeWords(live) + ")"
@@ -161,42 +170,64 @@ func (r *reviewer) reset(name string) plans.ConfigChange {
 	key, _ := topicconfig.KnownKey(name)
 	if defaults := r.base.ValueBlock(state.Entity{Block: state.BrokerDefaults.Block}); defaults != nil {
 		if text, isDeclared := defaults.Values[key.Broker]; isDeclared {
-			// Pass the default as the topic's own value. A transition would take an inherited value from the snapshot.
+			// With SourceDefault, NewConfigTransition would use the snapshot's default. SourceTopic makes it use text.
 			return plans.ConfigChange{Name: name, After: &text, AfterSource: state.SourceTopic}
 		}
 	}
 	return plans.ConfigChange{Name: name, AfterSource: state.SourceDefault}
 }
 
-// inheritedLoss describes the records that topics lose because they inherit a changed default, or returns "".
-// The change c is about either a plain value or allow_data_loss in its block.
-//
-// If c is about a value, the result is the loss from that value, with the block's other changes also applied.
-//
-// If c adds allow_data_loss, the result is the loss from the values that the pull request does not edit, but
-// that the cluster does not have yet. An earlier merge may have left them pending until this consent is given.
+// inheritedLoss is lossOf for a block of defaults that topics inherit, such as broker_defaults.
 func (r *reviewer) inheritedLoss(c *change) string {
 	entity := entityOf(c.Key)
 	block := r.head.ValueBlock(entity)
 	if block == nil || !entity.Kind().IsInherited() || !c.target.isDeclared() {
 		return ""
 	}
-	givesConsent := c.Field == plans.FieldConsent
-	written := r.writtenDefaults(entity, givesConsent)
-	written.FindInheritingTopics(r.live, r.plan.Changes)
-	if !written.LosesData() && r.isAllowed(c) {
-		// The consent also covers topics that are created between the snapshot and the merge.
-		written.FindInheritingTopics(r.withLaterTopics(), r.plan.Changes)
+	if c.Field == plans.FieldConsent {
+		return r.pendingDefaultLosses(c, block.AllowDataLoss)
 	}
+	return r.editedDefaultLoss(c)
+}
+
+// editedDefaultLoss describes the records that topics lose because c changes a default. It assumes that the block's
+// other edits are applied too.
+func (r *reviewer) editedDefaultLoss(c *change) string {
+	const withPending = false
+	written := r.writtenDefaults(entityOf(c.Key), withPending)
+	r.fillInLosses(&written, r.isAllowed(c))
+	for _, v := range written.Values {
+		if v.Name == c.Item && len(v.Losses) > 0 {
+			return v.LossWords()
+		}
+	}
+	return ""
+}
+
+// pendingDefaultLosses describes the records that topics lose because c gives consent. An earlier merge may have left
+// a default pending until this consent is given.
+func (r *reviewer) pendingDefaultLosses(c *change, consent config.Consent) string {
+	const withPending = true
+	entity := entityOf(c.Key)
+	written := r.writtenDefaults(entity, withPending)
+	r.fillInLosses(&written, consent.Any)
 	var losses []string
 	for _, v := range written.Values {
 		isFromEarlierMerge := !r.editsDefault(plans.ValueKey(entity, v.Name))
-		isNewlyAllowed := givesConsent && isFromEarlierMerge && block.AllowDataLoss.Allows(v.Name, v.After)
-		if len(v.Losses) > 0 && (v.Name == c.Item || isNewlyAllowed) {
+		if len(v.Losses) > 0 && isFromEarlierMerge && consent.Allows(v.Name, v.After) {
 			losses = append(losses, v.LossWords())
 		}
 	}
 	return strings.Join(losses, ", and ")
+}
+
+// fillInLosses sets the losses of each written default, for the topics of the snapshot. If none of those topics loses
+// records, a topic that is created before the merge still can. Such later topics count only with consent.
+func (r *reviewer) fillInLosses(written *plans.ValueChange, hasConsent bool) {
+	written.FindInheritingTopics(r.live, r.plan.Changes)
+	if hasConsent && !written.LosesData() {
+		written.FindInheritingTopics(r.withLaterTopics(), r.plan.Changes)
+	}
 }
 
 // writtenDefaults returns the defaults that the merge writes. Those are the ones that the pull request edits. If
@@ -232,6 +263,7 @@ func (r *reviewer) editsDefault(key plans.Key) bool {
 }
 
 // withLaterTopics returns the snapshot, with a placeholder for the topics that are created after it was taken.
+// The placeholder is an unread topic, because nothing is known about its configs.
 func (r *reviewer) withLaterTopics() *state.Snapshot {
 	s := *r.live
 	s.Unread = append(slices.Clip(s.Unread), state.Unread{What: state.PartTopic, Name: plans.LaterTopics})
@@ -253,7 +285,7 @@ func (r *reviewer) declaresFixByHand(c *change) bool {
 	if !c.setsLimit() || !matchesSnapshot {
 		return false
 	}
-	if c.Field == plans.FieldConfig && r.lacksTopic(c) {
+	if c.Field == plans.FieldConfig && !r.isOfLiveTopic(c) {
 		return false
 	}
 	applied := r.applied()
@@ -262,8 +294,7 @@ func (r *reviewer) declaresFixByHand(c *change) bool {
 }
 
 // checkConsent adds an error to the plan for each config or default that deletes records without consent. It
-// warns if the base already had the line that gives the consent. It compares the text of that line, because a line
-// that uses a variable can allow a new value without being edited.
+// warns if the base already had the line that gives the consent.
 func (r *reviewer) checkConsent() {
 	losing := lists.Filter(r.plan.Review.Keys, func(k plans.KeyChange) bool {
 		return k.Loss != "" && (k.Field == plans.FieldConfig || k.Field == plans.FieldValue)
@@ -285,6 +316,7 @@ func (r *reviewer) checkConsent() {
 			continue
 		}
 		bothAllowAnyLoss := given.Any && r.base.consentAt(address).Any
+		// Compare the texts, not the values: a line with a variable can allow a new value without being edited.
 		if bothAllowAnyLoss || lineInBase(address) == lineInHead(address) {
 			r.warnOfReusedConsent(address, needed)
 		}
@@ -362,7 +394,12 @@ func (d *declarations) consentTexts() func(plans.Address) string {
 	textsByLine := map[file]map[int]string{} // Each file is parsed once.
 	return func(address plans.Address) string {
 		key := consentKey(address)
-		version := d.source(key, value{}) // Only ACLs need the second argument.
+		var version *Version
+		if topic := topicOf(key); topic != "" {
+			version = d.versions.ofTopic(topic)
+		} else {
+			version = d.versions.latest()
+		}
 		if version == nil {
 			return ""
 		}

@@ -12,9 +12,11 @@ import (
 	"ballast/state"
 )
 
-// A change of an earlier merge that deletes records can be pending although it has consent. It waits for an error to be
-// corrected, such as a failed policy or a broken folder. The pull request that corrects the error "releases" the loss:
-// its merge deletes the records, although its diff does not show that. This file finds such losses.
+// This file finds the records that a pull request deletes although its diff does not show that. For example:
+//
+//  1. An earlier merge lowers retention.ms, with consent.
+//  2. An error, such as a failed policy or a broken folder, keeps that change pending.
+//  3. The pull request corrects the error, so its merge applies the change. The pull request "releases" the loss.
 
 // releasedLosses returns the losses that the pull request can release. It takes the result of outstandingLosses, and
 // keeps each loss for which the pull request corrects a broken declaration or removes an obstacle.
@@ -26,18 +28,20 @@ func (r *reviewer) releasedLosses(pr *PullRequest, changes []*change, makePlan P
 		}
 	}
 	outstanding := slices.DeleteFunc(r.outstandingLosses(pr), func(c *change) bool { return isShown[c.Address] })
-	if len(outstanding) == 0 || len(pr.Base) == 0 {
+	hasEarlierVersion := len(pr.Base) > 0
+	if len(outstanding) == 0 || !hasEarlierVersion {
 		return nil
 	}
 	scope := plans.Only(lists.Map(outstanding, func(c *change) plans.Address { return c.Address })...)
 	removedObstacles := r.removedObstacles(makePlan, scope)
-	// The declarations of these topics have errors in the target commit, which the pull request corrects.
+	// These topics have errors in the commit that the pull request is merged into, and none in the head.
 	newlyReadable := lists.Filter(r.live.Topics, func(t state.Topic) bool {
 		return !pr.Target.canReadTopic(t.Name) && pr.Head.canReadTopic(t.Name)
 	})
 	return lists.Filter(outstanding, func(c *change) bool {
 		name := topicOf(c.Key)
-		isOfBrokerDefaults := name == "" // Any topic can inherit them.
+		// An outstanding loss belongs to a topic or to the broker defaults, which any topic can inherit.
+		isOfBrokerDefaults := name == ""
 		isAffected := func(t state.Topic) bool { return isOfBrokerDefaults || name == t.Name }
 		blocksChange := func(o obstacle) bool { return o.address == "" || o.address == c.Address } // "" is the whole plan.
 		repairsDeclaration := slices.ContainsFunc(newlyReadable, isAffected)
@@ -50,7 +54,7 @@ func (r *reviewer) releasedLosses(pr *PullRequest, changes []*change, makePlan P
 func (r *reviewer) removedObstacles(makePlan Planner, scope plans.Scope) []obstacle {
 	inBase := r.base.obstacles(makePlan, scope)
 	if len(inBase) == 0 {
-		return nil // This saves the plan of the head.
+		return nil // There is no need to plan the head.
 	}
 	isInHead := lists.Set(r.head.obstacles(makePlan, scope))
 	return lists.Filter(inBase, func(o obstacle) bool { return !isInHead[o] })
@@ -86,8 +90,14 @@ func (d *declarations) obstacles(makePlan Planner, scope plans.Scope) (found []o
 	return found
 }
 
-// outstandingLosses returns a change for each consent or deletion that the base already has, and whose records the
-// snapshot still shows.
+// outstandingLosses returns the losses that earlier merges have declared, and that are still to come according to the
+// snapshot. It checks these keys, unless the pull request changes them:
+//
+//   - the consent of the broker defaults
+//   - the consent of each topic that has one
+//   - the existence of each live topic that is declared absent
+//
+// Each loss has the form of a change to the key's value in the head, so that the review can list it like the others.
 func (r *reviewer) outstandingLosses(pr *PullRequest) (outstanding []*change) {
 	keys := []plans.Key{consentKey(plans.Address(state.BrokerDefaults.Block))}
 	for i := range r.head.Topics {
@@ -102,15 +112,19 @@ func (r *reviewer) outstandingLosses(pr *PullRequest) (outstanding []*change) {
 	}
 	for _, key := range keys {
 		c := &change{OpenChange: journal.OpenChange{Key: key}, target: r.head.value(key), oldVersion: pr.Target}
-		if !differs(key, r.base, r.head) && r.lossOf(c) != "" {
+		isFromEarlierMerge := !differs(key, r.base, r.head)
+		if isFromEarlierMerge && r.lossOf(c) != "" {
 			outstanding = append(outstanding, c)
 		}
 	}
 	return outstanding
 }
 
-// warnOfClients warns of the clients that are affected once the pull request lets a pending change delete records.
-// It makes a separate plan, because the review's plan lacks the pending change.
+// warnOfClients warns of the clients that a pending change affects by deleting records.
+//
+// The review's plan covers only the pull request's own changes, so it lacks these warnings. For each topic with a
+// listed loss, warnOfClients takes the keys that can delete records and are outside of that plan's scope. It makes a
+// second plan for those keys, and copies that plan's warnings about clients.
 func (r *reviewer) warnOfClients(makePlan Planner) {
 	var keys []plans.Key
 	var addresses []plans.Address
@@ -120,7 +134,7 @@ func (r *reviewer) warnOfClients(makePlan Planner) {
 			continue
 		}
 		if k.Field == plans.FieldConfig {
-			continue // This loss is not released: the pull request's own diff has the change that causes it.
+			continue // The pull request itself changes this config, so the review's plan covers the loss.
 		}
 		outsideScope := slices.DeleteFunc(r.keysThatDelete(topic), r.plan.Scope.HasKey)
 		keys = append(keys, outsideScope...)

@@ -27,22 +27,23 @@ func (r *reviewer) checkPolicies() {
 			added = append(added, inHead[check]...)
 		}
 	}
-	// The plan can have the same failures, perhaps only as warnings.
+	// The plan may already list some of these failures, perhaps only as warnings. Replace those entries.
 	identify := func(d diag.Diagnostic) [2]string { return [2]string{d.Topic, d.Summary} }
 	isAdded := lists.Set(lists.Map(added, identify))
 	others := slices.DeleteFunc(r.plan.Diagnostics, func(d diag.Diagnostic) bool { return isAdded[identify(d)] })
 	r.plan.Diagnostics = append(others, added...)
 }
 
-// changedPolicyChecks returns the pairs of policies and topics whose result can change without a write to the cluster.
+// changedPolicyChecks returns the pairs of a policy and a topic that the pull request affects. Either the policy's
+// block changes, or the topic exists and its declaration changes.
 func (r *reviewer) changedPolicyChecks() (checks []planner.PolicyCheck) {
 	isBlockChanged := lists.Set(lists.Map(r.plan.Review.Blocks, func(b config.BlockChange) string { return b.Block }))
-	hasChangedKey := lists.Set(lists.Map(r.plan.Review.Keys, func(k plans.KeyChange) string { return topicOf(k.Key) }))
+	isTopicEdited := lists.Set(lists.Map(r.plan.Review.Keys, func(k plans.KeyChange) string { return topicOf(k.Key) }))
 	for i := range r.head.Topics {
 		t := &r.head.Topics[i]
 		old := r.base.Topic(t.Name)
 		changesTeam := r.base.TeamOf(t.Name) != r.head.TeamOf(t.Name)
-		isRedeclared := hasChangedKey[t.Name] || old == nil || old.Keyed != t.Keyed || changesTeam
+		isRedeclared := isTopicEdited[t.Name] || old == nil || old.Keyed != t.Keyed || changesTeam
 		exists := r.live.Topic(t.Name) != nil // The plan itself checks a new topic.
 		for _, policy := range r.head.Policies {
 			if policy.OfPlan || !policy.Applies(t.Name) {

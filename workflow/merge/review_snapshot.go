@@ -24,7 +24,8 @@ func (pr *PullRequest) CatchUp(makePlan Planner) *state.Snapshot {
 	base := declare(pr.Base)
 	changes := lists.Filter((&Merge{Live: pr.Live}).newChanges(applied, base), func(c *change) bool {
 		hasLiveValue := c.CanConflict() // Only a value in the cluster can conflict. Drains and balancing have none.
-		return hasLiveValue || c.Field == plans.FieldAbsent
+		isAbsentPrincipal := c.Field == plans.FieldAbsent
+		return hasLiveValue || isAbsentPrincipal
 	})
 	if len(changes) == 0 {
 		return pr.Live
@@ -36,29 +37,32 @@ func (pr *PullRequest) CatchUp(makePlan Planner) *state.Snapshot {
 	return planner.After(&base.Desired, pr.Live, p)
 }
 
-// ReviewAfterJob is like Review, for the cluster that CatchUp has returned. The planner afterJob plans from
-// that cluster, and beforeJob from Live.
+// ReviewAfterJob is like Review, for the snapshot that CatchUp has returned. The earlier merges can reach the
+// cluster in two ways:
+//   - Separately: a job applies them before the pull request. planSeparately must plan from caughtUp.
+//   - Together: one job applies them and the pull request. planTogether must plan from Live.
 //
-// CatchUp assumes that a job has applied the earlier merges, but that job may not have run yet. One job would then
-// apply them together with the pull request. So an error becomes a warning if it occurs only after the earlier job.
-// For example, a pull request can take back an increase of partitions, as long as no job has applied the increase.
-func (pr *PullRequest) ReviewAfterJob(assumed *state.Snapshot, afterJob, beforeJob Planner) *plans.Plan {
-	after := *pr
-	after.Live = assumed
-	p := after.Review(afterJob)
+// The result is the review of the case "separately". An error that occurs only in that case becomes a warning.
+// For example, an earlier merge raises the partitions from 6 to 12, and the pull request goes back to 6. That fails
+// separately, but works together.
+func (pr *PullRequest) ReviewAfterJob(caughtUp *state.Snapshot, planSeparately, planTogether Planner) *plans.Plan {
+	separately := *pr
+	separately.Live = caughtUp
+	p := separately.Review(planSeparately)
 	if !p.Errored {
 		return p
 	}
-	uncertain := pr.uncertainErrors(p, beforeJob)
+	uncertain := pr.uncertainErrors(p, planTogether)
 	if len(uncertain) == 0 {
 		return p
 	}
-	// A plan without errors can be saved and applied, so leave out the steps whose errors become warnings.
-	after.unplanned = lists.Set(lists.Map(uncertain, addressOf))
-	p = after.Review(afterJob)
-	// The review checks consent even for changes that it does not plan, so those errors are back. Remove them.
+	// Review again without planning the blocks that have uncertain errors. Their steps must not be in the result,
+	// because a plan that has only warnings can be saved and applied.
+	separately.unplanned = lists.Set(lists.Map(uncertain, addressOf))
+	p = separately.Review(planSeparately)
+	// Review reports missing consent even for unplanned blocks. Drop those errors: the loop below adds the warnings.
 	p.Diagnostics = slices.DeleteFunc(p.Diagnostics, func(d diag.Diagnostic) bool {
-		return diag.IsError(d) && d.Code == "data_loss" && after.unplanned[addressOf(d)]
+		return diag.IsError(d) && d.Code == "data_loss" && separately.unplanned[addressOf(d)]
 	})
 	for _, d := range uncertain {
 		d.Severity, d.Code = diag.SeverityWarning, "may_stay_pending"
@@ -70,20 +74,21 @@ func (pr *PullRequest) ReviewAfterJob(assumed *state.Snapshot, afterJob, beforeJ
 	return p
 }
 
-// uncertainErrors returns the errors of the review p that occur only if the job for the earlier merges has already
-// run. To find them, it makes a second review, in which one job applies the earlier merges and the pull request. If a
-// block has errors in that review too, its errors are certain.
+// uncertainErrors returns the errors that ReviewAfterJob turns into warnings. p is its review of the case
+// "separately". All errors of a block are certain, and stay errors, if one of these is true:
+//   - The block also has an error in the case "together".
+//   - The block deletes records with a value other than the last applied one. Missing consent must then stay an error.
 //
-// A block that deletes records must still have consent, so its errors also count as certain. That does not apply
-// to a change back to the last applied value, such as a retention that goes from 1 day to 7 days and back to 1 day.
-func (pr *PullRequest) uncertainErrors(p *plans.Plan, beforeJob Planner) []diag.Diagnostic {
+// A return to the last applied value deletes nothing in the case "together". An example is a retention that goes
+// from 1 day to 7 days and back to 1 day.
+func (pr *PullRequest) uncertainErrors(p *plans.Plan, planTogether Planner) []diag.Diagnostic {
 	applied := pr.appliedDeclarations()
 	if applied == nil {
 		return nil
 	}
-	withEarlierMerges := *pr
-	withEarlierMerges.Base = applied.versions
-	isCertain := addressesWithErrors(withEarlierMerges.Review(beforeJob))
+	together := *pr
+	together.Base = applied.versions // The changes since the last applied commit include the earlier merges.
+	isCertain := addressesWithErrors(together.Review(planTogether))
 	head := declare(Versions{pr.Head})
 	for _, k := range p.Review.Keys {
 		deletesRecords := k.Loss != ""

@@ -13,8 +13,8 @@ import (
 // This file handles changes of site blocks. Sites are part of the placement rules of topics, so a merge
 // that groups racks differently applies those rules again.
 //
-// Adding a rack or a site moves nothing, just as adding a broker moves nothing. The reason is that the new
-// brokers can join after the review's snapshot was taken, so the review could not show the copies to them.
+// Adding a rack or a site moves nothing, just as adding a broker moves nothing. A merge should copy only
+// what the pull request has shown. The new brokers may join later, so the pull request cannot show copies to them.
 
 // followsSites reports whether a topic's rules spread its replicas evenly over the sites.
 func followsSites(r *config.Replicas) bool {

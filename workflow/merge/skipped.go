@@ -30,8 +30,8 @@ const maxSkipped = 200
 type Skipped struct {
 	// steps has the changes of each key from commit to commit, the oldest first.
 	steps map[plans.Key][]step
-	// last has the declarations after the last step, which is the head. If a block has errors in the head, last has
-	// its newest valid version, even if that is from a skipped commit. See isHiddenByErrors.
+	// last has the declarations after all steps. They differ from the declarations of the head only in blocks that
+	// have errors there. For such a block, last has the newest valid version, even from a skipped commit.
 	last *declarations
 	// unread counts the commits that were beyond maxSkipped, or that would have cost too much.
 	unread int
@@ -92,7 +92,8 @@ func (s *Skipped) advanceTo(v *Version) {
 	s.last = next
 }
 
-// HasChanges reports whether a skipped commit changes a key, which must then be compared with the cluster.
+// HasChanges reports whether commits were skipped, and one of them or the head changes a key. That key must then be
+// compared with the cluster.
 func (s *Skipped) HasChanges() bool { return len(s.steps) > 0 }
 
 // changes returns a held change for each key whose steps have not taken effect. It skips the keys that the
@@ -101,10 +102,7 @@ func (s *Skipped) changes(others []*change, head *declarations, live *state.Snap
 	var skipped []*change
 	covered := coveredKeys(others)
 	for _, key := range slices.SortedFunc(maps.Keys(s.steps), plans.Key.Compare) {
-		// A single hidden step needs no note, because the merge that corrects the errors will apply it. Several steps
-		// are still checked. If one has undone another, that merge would miss the undone step.
-		awaitsRepair := s.isHiddenByErrors(key, head) && len(s.steps[key]) == 1
-		if covered[key] || awaitsRepair || isSettingOfMissingTopic(key, live) {
+		if covered[key] || s.awaitsRepair(key, head) || isSettingOfMissingTopic(key, live) {
 			continue
 		}
 		undoNote := s.missedUndo(key, head, live)
@@ -127,6 +125,13 @@ func (s *Skipped) changes(others []*change, head *declarations, live *state.Snap
 // head has the old value, because a job replaces a broken block only by its version from an applied commit.
 func (s *Skipped) isHiddenByErrors(key plans.Key, head *declarations) bool {
 	return differs(key, s.last, head)
+}
+
+// awaitsRepair reports whether errors in the head hide the only step of a key. That step needs no note, because a
+// later job applies it once the errors are corrected. A key with several steps can need a note, because that job
+// applies only the last value.
+func (s *Skipped) awaitsRepair(key plans.Key, head *declarations) bool {
+	return s.isHiddenByErrors(key, head) && len(s.steps[key]) == 1
 }
 
 // lastStep returns the latest change of a key, which must have one.
@@ -160,20 +165,24 @@ func (s *Skipped) unreadNotes() Notes {
 // missedUndo returns a note if the key's last step undoes a skipped commit, but the cluster still has that
 // commit's value. Either somebody has applied the skipped commit, or it declared what the cluster already
 // had. In all other cases, missedUndo returns the zero Note.
+//
+// The run's other changes must not cover the key. Otherwise an ordinary removal would count as an undo.
 func (s *Skipped) missedUndo(key plans.Key, head *declarations, live *state.Snapshot) Note {
+	if s.isHiddenByErrors(key, head) {
+		return Note{}
+	}
 	undo := s.lastStep(key)
 	c := undo.judged(key, s.last, live)
 	if !c.isDue() || head.isCoveredByAbsentPrincipal(key) {
 		return Note{}
 	}
-	if s.isHiddenByErrors(key, head) {
-		return Note{}
-	}
-	// Judging has set c.Expected to the live value, so c.expects compares with the cluster. A live value that no
-	// skipped commit declares is ordinary drift.
+	liveValues := c.Expected // See judged.
+	// If no step starts from a live value, the difference is ordinary drift, and gets no note.
 	startsFromLiveValue := func(st step) bool {
 		hasOldValue := st.before.isDeclared() || key.Field == plans.FieldACL // An undeclared ACL counts as absent.
-		return hasOldValue && c.expects(cmp.Or(st.before.own, plans.Absent))
+		oldValue := cmp.Or(st.before.own, plans.Absent)
+		isOldValue := func(v plans.OwnValue) bool { return key.Same(v, oldValue) }
+		return hasOldValue && slices.ContainsFunc(liveValues, isOldValue)
 	}
 	isRemoval := c.revokes() || c.isRemovedWithBlock() || (c.stopsDrain() && isCordoned(key, live))
 	var format string
@@ -211,16 +220,16 @@ func (s *Skipped) withdrawn(key plans.Key, covered map[plans.Key]bool, live *sta
 	return Note{Key: key, Own: failsJob, Reason: reason + ". " + mergeAgain}
 }
 
-// lastWithdrawnStep returns the latest step of a key whose declaration the head has removed, or whose deletion the
-// head has undone.
+// lastWithdrawnStep returns the latest step of a key whose declaration a later step has removed, or whose deletion a
+// later step has undone.
 func (s *Skipped) lastWithdrawnStep(key plans.Key) (step, bool) {
-	inHead := s.last.value(key)
+	lastValue := s.last.value(key)
 	for _, st := range slices.Backward(s.steps[key]) {
 		if !st.after.isDeclared() {
 			continue
 		}
-		isDeletionUndone := st.isDeletion(key) && inHead.own != plans.Absent
-		if !inHead.isDeclared() || isDeletionUndone {
+		isDeletionUndone := st.isDeletion(key) && lastValue.own != plans.Absent
+		if !lastValue.isDeclared() || isDeletionUndone {
 			return st, true
 		}
 	}
@@ -232,44 +241,47 @@ func (st step) isDeletion(key plans.Key) bool {
 	return key.Field == plans.FieldExists && st.after.own == plans.Absent
 }
 
-// judged returns the step as a change that can overwrite any live value, with its verdict.
-func (st step) judged(key plans.Key, head *declarations, live *state.Snapshot) *change {
+// judged returns the step as a change with a verdict. The change starts without Expected values, so judge fills
+// Expected with the live values that it compares.
+func (st step) judged(key plans.Key, declared *declarations, live *state.Snapshot) *change {
 	c := &change{OpenChange: journal.OpenChange{Key: key}, before: st.before, target: st.after}
-	c.judge(head, live)
+	c.judge(declared, live)
 	return c
 }
 
 // isOutstanding reports whether applying the step would still change the cluster after this run. The argument
 // covered marks the keys that the run applies or reports.
-func (st step) isOutstanding(key plans.Key, head *declarations, covered map[plans.Key]bool, live *state.Snapshot) bool {
+func (st step) isOutstanding(
+	key plans.Key, declared *declarations, covered map[plans.Key]bool, live *state.Snapshot,
+) bool {
 	id, isBroker := key.Address.Broker()
 	switch {
 	case key.Field == plans.FieldAbsent:
-		return keepsAccess(key, head, covered, live)
+		return keepsAccess(key, declared, covered, live)
 	case isBroker:
 		isOnBroker := func(t state.Topic) bool { return t.HasReplicasOn(id) }
 		turnsFlagOn := st.after.own == on // An example is drain = true.
 		return turnsFlagOn && slices.ContainsFunc(live.Topics, isOnBroker)
 	}
 	hasLiveValue := key.CanConflict()
-	return hasLiveValue && st.judged(key, head, live).isDue()
+	return hasLiveValue && st.judged(key, declared, live).isDue()
 }
 
-// keepsAccess reports whether the principal of a key can have ALLOW rules or quotas that the head does not
-// declare, and that this run neither changes nor reports. If they cannot be read, it assumes that there are some.
-func keepsAccess(key plans.Key, head *declarations, covered map[plans.Key]bool, live *state.Snapshot) bool {
+// keepsAccess reports whether the principal of a key can have ALLOW rules or quotas that are not
+// declared, and that this run neither changes nor reports. If they cannot be read, it assumes that there are some.
+func keepsAccess(key plans.Key, declared *declarations, covered map[plans.Key]bool, live *state.Snapshot) bool {
 	g, _ := key.Address.Grantee()
 	if live.Access == nil || live.Access.Unreadable != "" {
 		return true
 	}
 	if quotas := live.Values[state.Quotas.Block]; quotas != nil && quotas.Unreadable != "" {
-		isWithheldByService := quotas.Denied && head.Cluster.Hosted
+		isWithheldByService := quotas.Denied && declared.Cluster.Hosted
 		if !quotas.NotOffered && !isWithheldByService {
 			return true
 		}
 	}
 	for _, e := range live.Entities(state.Quotas) {
-		if e.Principal() != g.Principal || head.ValueBlock(e) != nil {
+		if e.Principal() != g.Principal || declared.ValueBlock(e) != nil {
 			continue
 		}
 		values, _ := live.ValuesOf(e)
@@ -281,7 +293,7 @@ func keepsAccess(key plans.Key, head *declarations, covered map[plans.Key]bool, 
 	}
 	return slices.ContainsFunc(live.ACLs(), func(acl state.ACL) bool {
 		allowsPrincipal := acl.Principal == g.Principal && !acl.Deny
-		return allowsPrincipal && !covered[plans.ACLKey(acl)] && !head.implies(acl)
+		return allowsPrincipal && !covered[plans.ACLKey(acl)] && !declared.implies(acl)
 	})
 }
 
@@ -305,8 +317,9 @@ func (m *Merge) abandoned(changes []*change, head *declarations) (skipped []*cha
 		if !isAbandoned {
 			continue
 		}
-		removal := step{after: c.before} // This is the step that once added the block.
-		if removal.isOutstanding(c.Key, head, nil, m.Live) {
+		absentValue := c.before // This is what the deleted block declared.
+		pendingRemoval := step{after: absentValue}
+		if pendingRemoval.isOutstanding(c.Key, head, nil, m.Live) {
 			note := Note{Reason: "its removal was still pending, and is no longer declared. " + mergeAgain}
 			const removesGrant = false // The key is that of a whole topic or principal, not of an ACL.
 			skipped = append(skipped, skippedChange(c.OpenChange, note, removesGrant))

@@ -31,8 +31,11 @@ func TeamsAtFault[E any](teams []string, try func(teams []string) (errs E, faile
 	}
 }
 
-// halves splits a list in the middle. It returns no empty half.
+// halves splits a list in the middle. It returns no empty half: [a b c] gives [a b] and [c], and [a] gives only [a].
 func halves(teams []string) [][]string {
+	if len(teams) == 0 {
+		return nil
+	}
 	largerHalf := (len(teams) + 1) / 2
-	return slices.Collect(slices.Chunk(teams, max(1, largerHalf)))
+	return slices.Collect(slices.Chunk(teams, largerHalf))
 }

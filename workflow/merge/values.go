@@ -11,8 +11,8 @@ import (
 )
 
 // This file has the merge rules for plain values, such as quotas and broker defaults, and for absent
-// principals. A topic that has errors is taken from an earlier commit (see versions.go), but these two always
-// come from the head. They need no such fallback, since an invalid block of either kind stops the whole merge.
+// principals. Their blocks always come from the head commit, because an invalid one stops the whole merge.
+// Only a topic that has errors is taken from an earlier commit (see versions.go).
 
 // addValues adds the keys of plain values and absent principals.
 func (d *declarations) addValues() {
@@ -38,9 +38,9 @@ func entityOf(key plans.Key) state.Entity {
 // isKnownValue reports whether a key belongs to a plain value that this version of ballast knows.
 func isKnownValue(key plans.Key) bool { return key.Field == plans.FieldValue && key.IsKnown() }
 
-// declaresAbsent reports whether a plain value must be removed from the cluster if its block does not
+// removesIfUnset reports whether a plain value must be removed from the cluster if its block does not
 // set it. It returns false if the block does not exist.
-func (d *declarations) declaresAbsent(key plans.Key) bool {
+func (d *declarations) removesIfUnset(key plans.Key) bool {
 	return isKnownValue(key) && d.ValueBlock(entityOf(key)) != nil && entityOf(key).Kind().Removes(key.Item)
 }
 

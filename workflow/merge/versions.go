@@ -1,7 +1,6 @@
 package merge
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -9,7 +8,6 @@ import (
 	"ballast/config"
 	"ballast/internal/lists"
 	"ballast/internal/wildcard"
-	"ballast/planner/plans"
 	"ballast/state"
 )
 
@@ -78,6 +76,10 @@ func (read Reader) usable(commit, dir string, only config.Part) (*Version, error
 	return v, err
 }
 
+// topFolder stands for the top folder in place of a team's name.
+const topFolder = ""
+
+// blockOf returns what identifies a principal block: the principal's name and the block's folder.
 func blockOf(p config.Principal) config.Grantee {
 	return config.Grantee{Principal: p.Name, Team: p.Folder}
 }
@@ -108,8 +110,8 @@ func (v *Version) canReadBlock(block config.Grantee) bool {
 // canReadGrant reports whether v shows for certain that an ACL is declared, or that it is not. The argument block is
 // the principal block that declares the ACL in another version. v must be able to read that block.
 //
-// If the block is in a team's folder, the ACL may have moved to the team that owns its resource in v. So v must be able
-// to read that team's block too.
+// An ACL can move between teams. For example, team a declared an ACL on the topic "orders", and in v team b owns that
+// topic. Team b may now declare the ACL, so v must be able to read the principal's block in b's folder too.
 func (v *Version) canReadGrant(acl state.ACL, block config.Grantee) bool {
 	if !v.canReadBlock(block) {
 		return false
@@ -118,17 +120,27 @@ func (v *Version) canReadGrant(acl state.ACL, block config.Grantee) bool {
 		return true
 	}
 	if len(v.brokenBlocks) == 0 {
-		// Only whole teams have errors, so it is enough to ask whether one of them owns the ACL's resource.
-		isOfBrokenTeam := v.brokenTeams.GranteeOf(acl).Team != ""
-		return !isOfBrokenTeam
+		// No single block has errors. So the owner's block is readable unless the owner's whole folder is broken.
+		return !v.brokenTeamOwns(acl)
 	}
-	return v.canReadBlock(v.Desired.GranteeOf(acl))
+	ownersBlock := v.Desired.GranteeOf(acl)
+	return v.canReadBlock(ownersBlock)
 }
 
-// canReadTeam reports whether the version can read every team that may own the same topics as a team of
-// another version.
+// brokenTeamOwns reports whether an ACL belongs to a team with errors.
+func (v *Version) brokenTeamOwns(acl state.ACL) bool {
+	return v.brokenTeams.GranteeOf(acl).Team != topFolder
+}
+
+// canReadTeam reports whether none of v's teams with errors is related to the given team. See isRelated. The given
+// team can come from another version.
 func (v *Version) canReadTeam(team *config.Team) bool {
-	return !slices.ContainsFunc(v.brokenTeams.Teams, func(own config.Team) bool { return isRelated(&own, team) })
+	for _, broken := range v.brokenTeams.Teams {
+		if isRelated(&broken, team) {
+			return false
+		}
+	}
+	return true
 }
 
 // isRelated reports whether two teams from different versions can own the same topic, for example after a
@@ -147,7 +159,11 @@ func (v *Version) needsTeam(team *config.Team) bool {
 			return true
 		}
 	}
-	return !v.canReadTeam(team) || slices.ContainsFunc(v.Desired.Broken, team.OwnsTopic)
+	if !v.canReadTeam(team) {
+		return true
+	}
+	ownsBrokenTopic := slices.ContainsFunc(v.Desired.Broken, team.OwnsTopic)
+	return ownsBrokenTopic
 }
 
 // Versions is a configuration followed by the earlier versions that fill in for its parts with errors,
@@ -155,32 +171,33 @@ func (v *Version) needsTeam(team *config.Team) bool {
 // configuration.
 type Versions []*Version
 
-// ReadBase returns the base of a diff. It begins with the argument first. If parts of that version have
-// errors, the applied commits that fill in for them follow. The argument lastApplied has the last applied
-// commit, and then the older commits that fill in for it.
+// ReadBase returns the base of a diff. The result starts with newest. If newest has parts with errors, ReadBase
+// appends the usable commits of lastApplied. lastApplied[0] is the last applied commit, and the others are older.
 //
-// The argument first is nil if its commit is unusable. The last applied commit then takes its place. If that
+// newest is nil if its commit is unusable. The last applied commit then takes its place. If that
 // commit is unusable too, the result is empty.
-func ReadBase(first *Version, lastApplied []state.AppliedCommit, read Reader) (base Versions, err error) {
-	if first == nil && len(lastApplied) > 0 {
-		if first, err = read.usable(lastApplied[0].Commit, lastApplied[0].Dir, config.Part{}); err != nil {
+func ReadBase(newest *Version, lastApplied []state.AppliedCommit, read Reader) (base Versions, err error) {
+	if newest == nil && len(lastApplied) > 0 {
+		if newest, err = read.usable(lastApplied[0].Commit, lastApplied[0].Dir, config.Part{}); err != nil {
 			return nil, err
 		}
 	}
-	if first == nil {
+	if newest == nil {
 		return nil, nil
 	}
-	base = Versions{first}
-	if first.isComplete() {
+	base = Versions{newest}
+	if newest.isComplete() {
 		return base, nil
 	}
 	for i, applied := range lastApplied {
-		if applied.Commit == first.Commit {
+		if applied.Commit == newest.Commit {
 			continue
 		}
 		// The last applied commit can fill in for any team, but an older commit only for the teams that it lists.
-		only := config.Part{Team: first.needsTeam}
-		if isOlderCommit := i > 0; isOlderCommit {
+		var only config.Part
+		if i == 0 {
+			only.Team = newest.needsTeam
+		} else {
 			only.Team = func(t *config.Team) bool { return slices.Contains(applied.Teams, t.Name) }
 		}
 		v, err := read.usable(applied.Commit, applied.Dir, only)
@@ -223,6 +240,8 @@ func (vs Versions) latest() *Version {
 	return vs[0]
 }
 
+// ofTopic returns the latest version that can read a topic, or nil. ofBlock and ofGrant do the same for a principal
+// block and for an ACL.
 func (vs Versions) ofTopic(name string) *Version {
 	return vs.find(func(v *Version) bool { return v.canReadTopic(name) })
 }
@@ -233,169 +252,4 @@ func (vs Versions) ofBlock(block config.Grantee) *Version {
 
 func (vs Versions) ofGrant(acl state.ACL, block config.Grantee) *Version {
 	return vs.find(func(v *Version) bool { return v.canReadGrant(acl, block) })
-}
-
-// combination is one configuration that is assembled from Versions. Each team, topic and principal comes
-// from the latest version that can read it.
-type combination struct {
-	// Desired marks a part as Broken if no version can read it.
-	config.Desired
-
-	versions Versions
-	// used maps each earlier version to the teams that it fills in for.
-	used map[*Version][]string
-}
-
-// topFolder stands for the top folder in place of a team's name.
-const topFolder = ""
-
-// combine returns what the versions declare together.
-func (vs Versions) combine() *combination {
-	if len(vs) == 0 {
-		return &combination{Desired: *config.Empty().Desired}
-	}
-	c := &combination{Desired: *vs[0].Desired, versions: vs, used: map[*Version][]string{}}
-	if !vs[0].isComplete() {
-		c.addTeams()
-		c.addTopics()
-		c.addPrincipals()
-	}
-	return c
-}
-
-// use records that v fills in for a team's folder. It does nothing if v is the latest version.
-func (c *combination) use(v *Version, team string) {
-	if v != c.versions.latest() && !slices.Contains(c.used[v], team) {
-		c.used[v] = append(c.used[v], team)
-	}
-}
-
-// addTeams finds an earlier version for each team with errors, and clears the team's Broken if there is one.
-// A version is recorded as used even if it has only a part of the team's topics, or only shows that the team
-// did not exist yet.
-func (c *combination) addTeams() {
-	c.Teams = slices.Clone(c.Teams)
-	for i := range c.Teams {
-		team := &c.Teams[i]
-		if !team.Broken {
-			continue
-		}
-		for _, v := range c.versions[1:] {
-			for _, earlier := range v.Desired.Teams {
-				if !earlier.Broken && isRelated(&earlier, team) {
-					c.use(v, earlier.Name)
-				}
-			}
-			if v.canReadTeam(team) {
-				team.Broken = false
-				c.use(v, topFolder) // This keeps v in use even if it has no related team.
-				break
-			}
-		}
-	}
-}
-
-// addTopics takes each topic from the latest version that can read it.
-func (c *combination) addTopics() {
-	c.Topics, c.Absent, c.Broken = nil, nil, nil
-	for _, v := range c.versions {
-		for _, t := range v.Desired.Topics {
-			if c.versions.ofTopic(t.Name) == v {
-				c.Topics = append(c.Topics, t)
-				c.useForTopic(v, t.Name)
-			}
-		}
-		for _, t := range v.Desired.Absent {
-			if c.versions.ofTopic(t.Name) == v {
-				c.Absent = append(c.Absent, t)
-				c.useForTopic(v, t.Name)
-			}
-		}
-		for _, name := range v.Desired.Broken {
-			if source := c.versions.ofTopic(name); source == nil {
-				c.Broken = append(c.Broken, name)
-			} else {
-				c.useForTopic(source, name)
-			}
-		}
-	}
-	slices.SortFunc(c.Topics, func(a, b config.Topic) int { return cmp.Compare(a.Name, b.Name) })
-	slices.SortFunc(c.Absent, func(a, b config.AbsentTopic) int { return cmp.Compare(a.Name, b.Name) })
-	// A new block with errors has no earlier declaration. It stays Broken, so that the rules for
-	// undeclared topics are not applied to its topic.
-	newlyBroken := lists.Filter(c.versions[0].Desired.Broken, func(name string) bool { return !c.Declares(name) })
-	c.Broken = lists.SortedUnique(append(c.Broken, newlyBroken...))
-}
-
-// useForTopic records that v fills in for the team that owns a topic in v.
-func (c *combination) useForTopic(v *Version, name string) {
-	if v != c.versions.latest() { // This saves looking up the team of most topics.
-		c.use(v, v.Desired.TeamOf(name))
-	}
-}
-
-// addPrincipals takes each ACL from the latest version that can read it. For an absent principal, it keeps
-// only the DENY rules.
-func (c *combination) addPrincipals() {
-	c.Principals = nil
-	for _, v := range c.versions {
-		for _, p := range v.Desired.Principals {
-			c.addPrincipal(v, p)
-		}
-	}
-}
-
-// addPrincipal adds one principal block of v, with only the ACLs that are taken from v.
-func (c *combination) addPrincipal(v *Version, p config.Principal) {
-	block := blockOf(p)
-	isAbsent := c.AbsentPrincipal(p.Name) != nil
-	p.ACLs = lists.Filter(p.ACLs, func(acl state.ACL) bool {
-		isRevoked := isAbsent && !acl.Deny
-		return c.versions.ofGrant(acl, block) == v && !isRevoked
-	})
-	switch {
-	case p.Broken: // A block with errors is added only if no version can take its place.
-		if readable := c.versions.ofBlock(block); readable != nil {
-			c.use(readable, block.Team)
-		} else {
-			c.Principals = append(c.Principals, p)
-		}
-	case len(p.ACLs) > 0:
-		c.use(v, block.Team)
-		c.Principals = append(c.Principals, p)
-	case v == c.versions.latest(): // A block without ACLs is needed only from the latest version.
-		c.Principals = append(c.Principals, p)
-	}
-}
-
-// fallbackCommits returns the earlier versions that are still in use, for journal.Cursor.Behind.
-func (c *combination) fallbackCommits() (commits []state.AppliedCommit) {
-	for _, v := range c.versions {
-		if teams, isUsed := c.used[v]; isUsed {
-			teams = lists.Filter(lists.SortedUnique(teams), func(name string) bool { return name != topFolder })
-			commits = append(commits, state.AppliedCommit{Commit: v.Commit, Dir: v.Dir, Teams: teams})
-		}
-	}
-	return commits
-}
-
-// unknownIn returns the addresses of the teams, topics and principals that head can read, but that none of
-// the combined versions can.
-func (c *combination) unknownIn(head *Version) (addresses []plans.Address) {
-	for i := range c.Teams {
-		if team := &c.Teams[i]; team.Broken && head.canReadTeam(team) {
-			addresses = append(addresses, plans.TeamAddress(team.Name))
-		}
-	}
-	for _, name := range c.Broken { // Broken also has new blocks with errors, whose topics an earlier version can read.
-		if c.versions.ofTopic(name) == nil && head.canReadTopic(name) {
-			addresses = append(addresses, plans.TopicAddress(name))
-		}
-	}
-	for _, p := range c.Principals {
-		if p.Broken && head.canReadBlock(blockOf(p)) {
-			addresses = append(addresses, plans.AccessAddress(blockOf(p)))
-		}
-	}
-	return plans.Only(addresses...).Addresses // plans.Only sorts them and removes duplicates.
 }

@@ -12,18 +12,15 @@ import (
 )
 
 // This file overrides the verdicts of the function judge. A change that could be written must still wait if
-// its declaration has errors, or if another change must be applied first.
+// its declaration has errors, or if another change must be applied first. A change is not written at all if its old
+// value is unknown.
 
-// deferUnreadable makes a change wait if it depends on a declaration that has errors in the head. So a value
-// is only ever written as the head declares it, never from an earlier commit.
+// deferUnreadable makes a change wait if it depends on a declaration that has errors in the head commit. So a value
+// is only ever written as the head commit declares it.
 func deferUnreadable(changes []*change, head *declarations) {
 	for _, c := range changes {
-		source := head.source(c.Key, c.before)
-		isFromEarlierCommit := source != head.versions.latest()
-		mustWait := c.verdict == writes && (isFromEarlierCommit || c.awaitsRepair(head))
-		wasNeverReadable := source == nil
-		if wasNeverReadable || mustWait {
-			c.conflict = ""
+		if c.dependsOnUnreadable(head) {
+			c.conflict = "" // The change now waits, so it no longer counts as a conflict.
 			c.wait(hasErrors)
 		}
 	}
@@ -32,29 +29,44 @@ func deferUnreadable(changes []*change, head *declarations) {
 // hasErrors is the Reason of the changes that deferUnreadable makes wait.
 const hasErrors = "its declaration, or the folder of its team, has errors"
 
-// awaitsRepair reports whether the change of an ACL must wait, because another block that can declare the
-// same ACL has errors.
-//
-// Usually the last valid version of such a block is used, and the change does not wait. So a broken folder
-// cannot prevent revoking the access of a leaked principal. But the change waits if that block has errors in
-// every version. A revocation also waits if the ACL's declaration may just have moved into the block with
-// errors.
-func (c *change) awaitsRepair(head *declarations) bool {
-	if c.Field != plans.FieldACL || head.isACLOfAbsentPrincipal(c.Key) {
+// dependsOnUnreadable reports whether a change must wait until the errors in a declaration are corrected.
+func (c *change) dependsOnUnreadable(head *declarations) bool {
+	// source is the newest version in which the declaration has no errors.
+	source := head.source(c.Key, c.before)
+	switch {
+	case source == nil:
+		return true // The declared value is unknown, so no verdict can be trusted.
+	case c.verdict != writes:
 		return false
+	case source != head.versions.latest():
+		return true // The value would come from an earlier commit.
+	}
+	return c.dependsOnBrokenACLBlock(head)
+}
+
+// dependsOnBrokenACLBlock reports whether the change of an ACL must wait, because a block that can declare the
+// same ACL has errors. In most cases the last valid version of that block is used instead, and nothing waits.
+func (c *change) dependsOnBrokenACLBlock(head *declarations) bool {
+	if c.Field != plans.FieldACL {
+		return false
+	}
+	if head.isACLOfAbsentPrincipal(c.Key) {
+		return false // Errors in other blocks must not keep a leaked principal from losing its access.
 	}
 	// Two blocks can declare the ACL: one in the folder of the team that owns the resource, and one in the top folder.
 	teamBlock := head.GranteeOf(c.acl())
 	topBlock := config.Grantee{Principal: teamBlock.Principal}
-	wasNeverReadable := head.versions.ofBlock(teamBlock) == nil || head.versions.ofBlock(topBlock) == nil
-	if wasNeverReadable {
+	lacksValidVersion := head.versions.ofBlock(teamBlock) == nil || head.versions.ofBlock(topBlock) == nil
+	if lacksValidVersion {
 		return true
 	}
 	if !c.revokes() {
 		return false
 	}
+	// An ACL only seems to be revoked if its declaration has moved into a block with errors.
 	latest := head.versions.latest()
-	if !latest.canReadBlock(topBlock) {
+	mayBeInTopBlock := !latest.canReadBlock(topBlock)
+	if mayBeInTopBlock {
 		return true
 	}
 	// The ACL can have moved into the team's block only if the team's files have changed and name the principal.
@@ -71,26 +83,27 @@ func (v *Version) mentions(g config.Grantee) bool {
 	})
 }
 
-// closeWithoutOldValue keeps a change from being written if its old declaration has errors in every version. Without
-// the old value, a difference from the cluster could also be a fix by hand. Changes of a topic that does not exist
-// yet are still written, since there is nothing to overwrite.
-func closeWithoutOldValue(changes []*change, live *state.Snapshot) {
+// withholdIfOldValueUnknown keeps a change from being written if its old declaration has errors in every version.
+// Without the old value, nothing shows that a merge has changed the key. Changes of a topic that does not exist yet
+// are still written, since there is nothing to overwrite.
+func withholdIfOldValueUnknown(changes []*change, live *state.Snapshot) {
 	for _, c := range changes {
 		isOldValueKnown := c.oldVersion != nil
 		if isOldValueKnown || c.verdict != writes || isOfMissingTopic(c.Key, live) {
 			continue
 		}
 		if c.CanConflict() {
+			// The live value could be a fix by hand, so a person must decide.
 			c.refuse("it is not as declared, and no applied commit shows whether a merge or a person has caused that")
 		} else {
-			c.verdict = done // Changes such as drains have no live value that a person could have set.
+			// A key such as a drain has no live value to report as a conflict. Close the change without applying it.
+			c.verdict = done
 		}
 	}
 }
 
 // deferACLs makes the change of an ACL wait if it needs another change that is waiting. See
-// plans.ACLChange.Needs. A new change waits only for changes of its own merge, so that nobody can block a
-// future change by leaving one pending. deferACLs reports whether it has deferred any change.
+// plans.ACLChange.Needs. It reports whether it has deferred any change.
 func deferACLs(changes []*change) (deferred bool) {
 	waiting := lists.Filter(changes, func(c *change) bool { return c.verdict == waits && c.Field == plans.FieldACL })
 	for _, c := range changes {
@@ -101,8 +114,10 @@ func deferACLs(changes []*change) (deferred bool) {
 		}
 		first := slices.IndexFunc(waiting, func(other *change) bool {
 			isOfSameMerge := other.Since == c.Since
-			mayWaitForOther := isOfSameMerge || !c.isFromThisRun
-			return mayWaitForOther && c.aclChange().Needs(other.aclChange())
+			if c.isFromThisRun && !isOfSameMerge {
+				return false // Otherwise somebody could block future changes by leaving one change pending.
+			}
+			return c.aclChange().Needs(other.aclChange())
 		})
 		if first >= 0 {
 			c.wait("it waits for " + waiting[first].Words())

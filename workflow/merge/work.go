@@ -2,7 +2,6 @@ package merge
 
 import (
 	"slices"
-	"strings"
 
 	"ballast/apply/journal"
 	"ballast/internal/lists"
@@ -40,7 +39,10 @@ func workOf(p *plans.Plan) *work {
 	}
 	for _, u := range p.Unmet {
 		if u.State != plans.Exempt {
-			w.unfinished[u.Key] = strings.TrimPrefix(w.unfinished[u.Key]+"; "+u.Reason, "; ")
+			if w.unfinished[u.Key] != "" {
+				w.unfinished[u.Key] += "; "
+			}
+			w.unfinished[u.Key] += u.Reason
 			w.blocked[u.Key] = w.blocked[u.Key] || u.State == plans.Blocked
 		}
 	}
@@ -134,8 +136,10 @@ func (c *change) start(w *work, head *declarations) {
 	// The keys of brokers and of the balance have no requests, so only their edits show that the plan works on them.
 	isTopicKey := topicOf(c.Key) != ""
 	hasWorkInPlan := len(c.Awaits) > 0 || (!isTopicKey && w.causesEdits[c.Address])
+	// A change that needs no work also counts as started, because Done closes only started changes.
 	c.Started = willFinish || hasWorkInPlan
-	c.Partial = !willFinish || c.conflict != "" // The partitions that conflict keep the change open.
+	// A change of the replication factor can write some partitions while others conflict. It then stays open.
+	c.Partial = !willFinish || c.conflict != ""
 	c.Copying = c.Copying || (w.copying[c.Address] && c.canCopy(head))
 	if c.Key == plans.BalanceKey {
 		c.Copies = w.balance
@@ -158,7 +162,8 @@ func (w *work) requestsFor(c *change) []journal.Request {
 		reachesTarget := func(r journal.Request) bool { return plans.Number(w.factorAfter[r]) == c.target.own }
 		requests = lists.Filter(requests, reachesTarget)
 	}
-	if requests == nil { // A new topic gets all of its values from the request that creates it.
+	if requests == nil {
+		// A new topic gets all of its values from the request that creates it. An existing topic has no such request.
 		return w.requests[plans.Key{Address: c.Address, Field: plans.FieldExists}]
 	}
 	return requests

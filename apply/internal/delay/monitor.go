@@ -26,9 +26,8 @@ func (r Reading) Ratio() float64 {
 	return float64(r.Delay-r.Before) / float64(r.Limit-r.Before)
 }
 
-// NearLimit is the [Reading.Ratio] above which producers are probably queueing. It is below 1 because a queue does
-// not always push the delay over the limit. If the producers' own writes fill a link, the measured delay levels off
-// near the limit while their queue grows.
+// NearLimit is the [Reading.Ratio] above which producers are probably queueing. It is below 1 because the measured
+// delay can stop rising before it reaches the limit, while the queue inside the producers still grows.
 const NearLimit = 0.7
 
 // Monitor follows the write delay of brokers.
@@ -48,7 +47,7 @@ type Monitor struct {
 }
 
 const (
-	probeEvery     = 230 * time.Millisecond // an odd period, to avoid running in step with producers or quotas
+	probeEvery     = 230 * time.Millisecond // not a round number, to avoid running in step with producers or quotas
 	idleProbeEvery = 5 * time.Second
 	baselineProbes = 7
 	idleProbes     = 3 // the baseline ends early if this many probes see no write
@@ -109,7 +108,7 @@ func (m *Monitor) MeasureBaseline(ctx context.Context, cluster *state.Snapshot, 
 func median(sorted []time.Duration) time.Duration { return sorted[(len(sorted)-1)/2] }
 
 // meanWithoutHighest returns the mean of a sorted list without its highest delay, which can come from a pause of the
-// broker. A median would not do: it is 0 if producers write less often than probes are taken.
+// broker. If producers write rarely, most probes measure 0. The median of the probes would then be 0 too.
 func meanWithoutHighest(sorted []time.Duration) time.Duration {
 	if len(sorted) > 1 {
 		sorted = sorted[:len(sorted)-1]
@@ -145,9 +144,11 @@ func (m *Monitor) Measure(
 	began := m.clock.Now()
 	readings, err := m.probe(ctx, cluster, brokers)
 	const atLimit = 1 // the Ratio of a delay that equals its limit
-	isNewlyHigh := func(id state.BrokerID) bool { return readings[id].Ratio() > atLimit && m.last[id].Ratio() <= atLimit }
-	// Probe again while a delay that has just exceeded its limit could still be a short burst.
-	unconfirmed := lists.Filter(brokers, isNewlyHigh)
+	hasJustExceededLimit := func(id state.BrokerID) bool {
+		return readings[id].Ratio() > atLimit && m.last[id].Ratio() <= atLimit
+	}
+	// Such a delay could be a short burst, so keep probing. Only the brokers whose delay stays high are checked again.
+	unconfirmed := lists.Filter(brokers, hasJustExceededLimit)
 	for len(unconfirmed) > 0 && err == nil && m.clock.Now().Sub(began) < confirmFor {
 		var again map[state.BrokerID]Reading
 		again, err = m.probe(ctx, cluster, brokers)
@@ -206,7 +207,7 @@ func (m *Monitor) probe(
 	m.sampler.note(m.probedAt, measured)
 	// A delay counts as harmless if it uses at most a quarter of max_write_delay. See attribution.
 	harmless := m.medianBaseline + m.allowed/4
-	delays := m.causes.byBroker(measured.delays, partitions, harmless)
+	delays := m.causes.addProbe(measured.delays, partitions, harmless)
 	m.addLateAnswers(delays, measured.roundTrips)
 	readings := map[state.BrokerID]Reading{}
 	for _, id := range brokers {

@@ -100,7 +100,7 @@ func (p probe) run(ctx context.Context, partitions map[state.BrokerID][]state.To
 // It polls in rounds, and a round ends when all of these leaders have answered.
 func (p probe) follow(ctx context.Context, leaders ...*leaderProbe) {
 	began := p.clock.Now()
-	leaders = p.askAll(ctx, leaders, p.readEnds)
+	leaders = p.askAll(ctx, leaders, p.takeFirstReading)
 	// Each pause is shortestPoll plus a quarter of the time so far. The measured delay can be too high by up to
 	// one pause.
 	for len(leaders) > 0 {
@@ -130,7 +130,8 @@ func inParallel(leaders []*leaderProbe, do func(*leaderProbe)) {
 	group.Wait()
 }
 
-func (p probe) readEnds(ctx context.Context, l *leaderProbe) {
+// takeFirstReading notes the log ends of a leader, and then reads its high watermarks for the first time.
+func (p probe) takeFirstReading(ctx context.Context, l *leaderProbe) {
 	sentAt := p.clock.Now()
 	l.ends, l.err = p.cluster.LogEnds(ctx, l.leader, l.asked)
 	l.endsReadAt = p.clock.Now()
@@ -138,7 +139,7 @@ func (p probe) readEnds(ctx context.Context, l *leaderProbe) {
 	if l.err == nil {
 		l.waiting = maps.Clone(l.ends)
 		// A partition that has caught up at the first reading gets the delay 0, however long the request takes.
-		// Otherwise an idle partition would show a delay, which the sampler takes as proof of writes.
+		// Otherwise an idle partition would show a delay, and a delay counts as proof of writes.
 		p.compare(ctx, l, 0)
 		return
 	}
@@ -165,12 +166,12 @@ func (p probe) compare(ctx context.Context, l *leaderProbe, waited time.Duration
 		switch {
 		case reported && mark >= end:
 			l.delays[tp] = min(waited, p.longest)
+			delete(l.waiting, tp)
 		case timeIsUp:
 			l.delays[tp] = p.longest
-		case !reported: // Its delay stays unknown.
-		default:
-			continue // It keeps waiting.
+			delete(l.waiting, tp)
+		case !reported:
+			delete(l.waiting, tp) // Its delay stays unknown.
 		}
-		delete(l.waiting, tp)
 	}
 }

@@ -88,14 +88,15 @@ func (c *candidates) add(at position, isBusy bool) {
 	}
 }
 
-// showsDelay reports whether a partition has followers, and an ISR of its full size. Other partitions
-// could mislead: below the min ISR, the high watermark can stand still even without any copy (KIP-966).
+// showsDelay reports whether a partition has followers, and an ISR of its full size. A smaller ISR may be below the
+// min ISR. The high watermark can then stand still (KIP-966), which would look like a delay.
 func showsDelay(p *state.Partition) bool {
 	oldReplicas := len(p.Replicas) - len(p.Adding) // The replicas that a move adds need not be in sync.
 	return p.Leader != state.NoLeader && len(p.ISR) > 1 && len(p.ISR) >= oldReplicas
 }
 
-// spread returns at most sampleSize partitions, evenly spaced over a list. Each turn selects different ones.
+// spread returns at most sampleSize partitions, evenly spaced over a list. If the list is longer than that, the
+// next turn selects different ones.
 func spread[T any](list []T, turn int) (out []T) {
 	stride := max(1, (len(list)+sampleSize-1)/sampleSize) // The division rounds up.
 	for i := turn % stride; i < len(list); i += stride {
@@ -127,11 +128,11 @@ func (s *sampler) note(now time.Time, m measurement) {
 // too few writes, so four fifths of the excess carry over to the next probe.
 type attribution map[state.BrokerID]time.Duration
 
-// byBroker updates the excess from one probe, and returns the longest delay among the partitions of each broker.
+// addProbe updates the excess from one probe, and returns the longest delay among the partitions of each broker.
 //
 // A partition's delay counts in full only for the brokers that cause it. A broker is a cause if its excess is more
 // than 3/4 of the highest excess in the ISR. For the other brokers, the delay is capped at harmless.
-func (excess attribution) byBroker(
+func (excess attribution) addProbe(
 	delays map[state.TopicPartition]time.Duration,
 	partitions map[state.TopicPartition]*state.Partition,
 	harmless time.Duration,

@@ -99,7 +99,7 @@ func TestOnlyADelayAboveTheHarmlessOneBlamesABroker(t *testing.T) {
 		partitions[orders(i)] = f.Partition(orders(i))
 	}
 	// Partition 0 is on brokers 0 to 2, and partition 2 on brokers 2 to 4.
-	got := attribution{}.byBroker(map[state.TopicPartition]time.Duration{orders(0): 150 * ms, orders(2): 100 * ms}, partitions, 100*ms)
+	got := attribution{}.addProbe(map[state.TopicPartition]time.Duration{orders(0): 150 * ms, orders(2): 100 * ms}, partitions, 100*ms)
 	if want := (map[state.BrokerID]time.Duration{0: 150 * ms, 1: 150 * ms, 2: 150 * ms, 3: 100 * ms, 4: 100 * ms}); !maps.Equal(got, want) {
 		t.Errorf("got %+v, want %v", got, want)
 	}
@@ -112,7 +112,7 @@ func TestABrokerKeepsItsLongestDelayBesideOnesThatAnotherBrokerCauses(t *testing
 		delays[orders(1+i)] = 200 * ms
 		partitions[orders(1+i)] = &state.Partition{ISR: []state.BrokerID{1, 3}}
 	}
-	got := attribution{2: 5 * time.Second, 3: time.Minute}.byBroker(delays, partitions, 100*ms)
+	got := attribution{2: 5 * time.Second, 3: time.Minute}.addProbe(delays, partitions, 100*ms)
 	if got[1] != time.Second || got[3] != 200*ms {
 		t.Errorf("got %+v, want got[1] = %v and got[3] = %v", got, time.Second, 200*ms)
 	}

@@ -38,7 +38,8 @@ const (
 	unplannedTurn  = math.MaxInt
 )
 
-// KeepSpaceFor keeps space in the planned log dirs of waiting copies. It replaces the earlier list.
+// KeepSpaceFor keeps space in the planned log dirs of waiting copies. It replaces the earlier list, and sorts
+// waiting by turn. If any copy waits, it also keeps space for the plan's moves between log dirs.
 func (d *Disks) KeepSpaceFor(waiting []Copy) {
 	d.kept = map[*LogDir][]keptSpace{}
 	if len(waiting) == 0 {
@@ -55,7 +56,10 @@ func (d *Disks) KeepSpaceFor(waiting []Copy) {
 
 // keep appends the next running total of a log dir. The calls must be in the order of the copies' turns.
 func (d *Disks) keep(dir *LogDir, c Copy) {
-	sum := d.keptBefore(dir, unplannedTurn) // No turn is later, so this is the total so far.
+	var sum keptSpace
+	if totals := d.kept[dir]; len(totals) > 0 {
+		sum = totals[len(totals)-1]
+	}
 	sum.turn = c.Turn
 	sum.all += d.withHeadroom(c.Size)
 	if c.IsEmergency {

@@ -35,7 +35,7 @@ type Disks struct {
 	Claims map[Replica]*Claim
 	// WriteRates has the last measured bytes per second of the producers of each copied partition.
 	WriteRates map[state.TopicPartition]int64
-	// kept has the space that each log dir keeps for waiting copies, in the order of their turns.
+	// kept has the space that each log dir keeps for waiting copies, sorted by Copy.Turn.
 	kept map[*LogDir][]keptSpace
 	// failures counts how often in a row each broker has refused ballast's choice of a log dir.
 	failures map[state.BrokerID]int
@@ -153,7 +153,7 @@ func (d *Disks) Store(asked []state.TopicPartition, answer state.BrokerLogDirs) 
 // catching up on. A broker that does not answer is missing from the result.
 func (d *Disks) Read(ask map[state.BrokerID][]state.TopicPartition) map[state.BrokerID]state.BrokerLogDirs {
 	for r := range d.Claims {
-		if ask[r.Broker] != nil {
+		if isAsked := ask[r.Broker] != nil; isAsked {
 			ask[r.Broker] = append(ask[r.Broker], r.TopicPartition)
 		}
 	}
@@ -210,7 +210,7 @@ func (d *Disks) Complete(r Replica) {
 }
 
 // Filling returns the log dirs that received copies and could be nearly full after the given time, sorted by broker. It
-// starts from the last reading, and assumes that each log dir grows by the sum of all WriteRates.
+// starts from the last reading, and assumes the worst case: one log dir gets the writes of all copied partitions.
 func (d *Disks) Filling(after time.Duration) (dirs []*LogDir) {
 	var growth int64
 	for _, rate := range d.WriteRates {
@@ -244,8 +244,10 @@ func (d *Disks) withHeadroom(bytes int64) int64 {
 func (d *Disks) Unclaimed(dir *LogDir) int64 {
 	free := dir.Usable.Bytes - dir.refill
 	for _, c := range dir.Claims {
-		// The headroom shrinks with the remaining bytes, but a nearly finished copy still needs its minFreeBytes.
-		free -= max(d.withHeadroom(c.Left), d.minFreeBytes(c))
+		// A copy holds its remaining bytes plus headroom. Near the end of the copy, that amount falls to 0. But the
+		// copy needs minFreeBytes to continue, so it always holds at least that much.
+		held := max(d.withHeadroom(c.Left), d.minFreeBytes(c))
+		free -= held
 	}
 	return free
 }
@@ -322,10 +324,12 @@ func (d *Disks) AssignLogDirs(choices []state.AlterLogDir) (map[state.TopicParti
 			continue
 		}
 		failed[choices[i].TopicPartition] = true
-		switch {
-		case errors.Is(answer, kerr.KafkaStorageError), errors.Is(answer, kerr.InvalidReplicaAssignment):
-			d.Dir(id, choices[i].Path).Closed = true // The log dir has just failed, or was cordoned.
-		case !counted[id]:
+		isFailedOrCordoned := errors.Is(answer, kerr.KafkaStorageError) || errors.Is(answer, kerr.InvalidReplicaAssignment)
+		if isFailedOrCordoned {
+			d.Dir(id, choices[i].Path).Closed = true
+			continue
+		}
+		if !counted[id] {
 			counted[id] = true
 			d.failures[id]++
 			if !d.CanChoose(id) {

@@ -37,7 +37,7 @@ func (d *Disks) countRefill(id state.BrokerID, lagging []state.TopicPartition) {
 	for _, tp := range lagging {
 		log := d.Logs[Replica{tp, id}]
 		dir := log.Dir
-		if isCreated := dir != nil; !isCreated && len(open) > 0 {
+		if dir == nil && len(open) > 0 { // The broker has not created the replica yet.
 			dir = slices.MaxFunc(open, d.compareUnclaimed)
 		}
 		if p := d.job.Initial.Partition(tp); p != nil && dir != nil {

@@ -11,9 +11,9 @@ import (
 	"ballast/state"
 )
 
-// This file has the health gates for moves and for new partitions. The kinds of step call them from their
-// method Gate. A gate that is open returns nil. A gate that is closed returns a Blocker, which says why
-// the task must wait and what an operator can do.
+// This file has the health gates for moves and for new partitions. The Gate methods in package kinds call
+// them. A gate that is open returns nil. A gate that is closed returns a Blocker, which says why the task must
+// wait and what an operator can do.
 
 // MoveGate returns what the move of a partition must wait for, or nil. Every move needs a leader to copy
 // from, live target brokers, and no other tool's move of the same partition.
@@ -28,12 +28,13 @@ func (h *Health) MoveGate(m plans.Move) *event.Blocker {
 		return h.RunningMove(tp)
 	}
 	if p.Leader == state.NoLeader {
-		return event.PartitionBlocker("offline", tp, event.NoBroker, "Start a broker that has its data.",
+		const advice = "Start a broker that has its data."
+		return event.PartitionBlocker("offline", tp, event.NoBroker, advice,
 			"it has no leader to copy from").LastingIf(h.WasOffline[tp])
 	}
 	added := state.Without(m.After, m.Before)
-	if down := h.targetsGate(added); down != nil {
-		return down
+	if blocker := h.targetsGate(added); blocker != nil {
+		return blocker
 	}
 	if !h.NeedsSync(m) {
 		return nil
@@ -98,7 +99,8 @@ func (h *Health) RunningMove(tp state.TopicPartition) *event.Blocker {
 	}
 	starter := h.session.OtherStarter()
 	if down := state.Without(p.Adding, h.session.View.Live(p.Adding)); len(down) > 0 {
-		return event.PartitionBlocker("foreign_move", tp, down[0], "That move cannot finish unless the broker comes back.",
+		const advice = "That move cannot finish unless the broker comes back."
+		return event.PartitionBlocker("foreign_move", tp, down[0], advice,
 			"%s is moving it to broker %d, which is down", starter, down[0]).
 			With(plans.CancelForeignMoves(h.session.View.Snapshot, tp)...).UntilMoved()
 	}

@@ -26,8 +26,8 @@ type Health struct {
 	// fullView caches the result of wholeCluster.
 	fullView *session.View
 	limits   config.Apply
-	// MinISR has the min ISR of each topic whose configs are readable. It ignores values that ballast has
-	// lowered temporarily. NoteCreated adds the topics that the run creates.
+	// MinISR has the min ISR of each topic whose configs are readable. While ballast has lowered a min ISR
+	// temporarily, the map has the original value. NoteCreated adds the topics that the run creates.
 	MinISR map[string]int
 	// defaultMinISR is what topics inherited before the first write, or 0 if that is unknown.
 	defaultMinISR int
@@ -120,11 +120,12 @@ func (h *Health) Update(v *session.View) {
 	var outages []*event.Blocker
 	for tp, p := range v.Partitions {
 		healthy := len(p.ISR) == len(p.Replicas) && p.Leader != state.NoLeader
-		isNew := int(tp.Partition) >= h.initialPartitions[tp.Topic]
+		partitionsAtStart := h.initialPartitions[tp.Topic] // This is 0 for a topic that was created during the run.
+		isNew := int(tp.Partition) >= partitionsAtStart
 		if isNew && healthy {
 			h.cameUp[tp] = true
 		}
-		// A partition that was just created has no leader for a moment, which is not an outage.
+		// A new partition starts without a leader. Its problems count only after it has been healthy once.
 		isStarting := isNew && !h.cameUp[tp]
 		if healthy || isStarting {
 			delete(h.behindSince, tp)
@@ -139,10 +140,10 @@ func (h *Health) Update(v *session.View) {
 		h.noteCatchingUp(tp, p)
 	}
 	if len(outages) > 0 {
-		// The first outage becomes the gate's blocker, and lists the others. Each view with an outage restarts gate_settle.
+		// The gate has only one blocker, so the other outages go into its field More.
 		h.Unhealthy = outages[0]
 		h.Unhealthy.More = outages[1:]
-		h.Unhealthy.Until = v.At.Add(h.limits.GateSettle.Duration())
+		h.Unhealthy.Until = v.At.Add(h.limits.GateSettle.Duration()) // Each view with an outage restarts the wait.
 	} else if h.Unhealthy != nil && expired(h.Unhealthy) {
 		h.Unhealthy = nil
 	}

@@ -35,7 +35,8 @@ func (h *Health) MinISRGate(topic string, before, after int) *event.Blocker {
 }
 
 // DefaultMinISRGate is like MinISRGate, for the cluster's default. Every topic without an override
-// inherits the new value. The change also clears the eligible leader replicas of all other topics.
+// inherits the new value. Topics with an override are checked too, because the change also clears their
+// eligible leader replicas.
 //
 // Only the configs come from wholeCluster, which can be several rounds old. The ISRs come from this round's view.
 func (h *Health) DefaultMinISRGate(newDefault int) *event.Blocker {
@@ -146,10 +147,10 @@ func (h *Health) eligibleLeadersGate(tp state.TopicPartition) *event.Blocker {
 	whole := h.wholeCluster()
 	p := whole.Partition(tp)
 	_, isELRUnread := whole.FindUnread(state.PartELR, tp.Topic)
-	// A snapshot from before the loss of the leader does not have the current eligible leader replicas.
-	showsOutage := p != nil && p.Leader == state.NoLeader
+	// The caller has seen the partition without a leader. A snapshot that does not show this is too old to use.
+	isSnapshotStale := p == nil || p.Leader != state.NoLeader
 	switch {
-	case !showsOutage, isELRUnread:
+	case isSnapshotStale || isELRUnread:
 		return event.PartitionBlocker(minISRChangeGate, tp, event.NoBroker, "Start its brokers.",
 			"it has no leader, and its eligible leader replicas are unknown")
 	case len(p.ELR) > 0:

@@ -95,7 +95,8 @@ func showOverride(key plans.Key, own, planned *string) string {
 
 // configsUnknown returns the observation for a task whose config no broker shows, or on which brokers disagree.
 func configsUnknown(t *step.Task, shown session.Reading) step.Observation {
-	isAccepted := t.Status == step.Submitted && t.Reply != step.Unconfirmed
+	isConfirmed := t.Reply == step.Confirmed || t.Reply == step.CarriedOut
+	isAccepted := t.Status == step.Submitted && isConfirmed
 	someBrokerAnswered := len(shown.Brokers) > 0
 	if isAccepted && someBrokerAnswered {
 		return step.Late // Kafka has accepted the change, but it may not have reached every broker yet.
@@ -110,8 +111,8 @@ func describeChange(c plans.StepConfig) string {
 	return fmt.Sprintf("%s = %q", c.Name, *c.After)
 }
 
-// adviceIfIgnored returns the end of a message about a config change without effect. The caller gives the first
-// possible cause, such as brokers that are behind. This adds the second: some hosted clusters silently ignore a change.
+// adviceIfIgnored ends a message about a config change without effect. Some hosted clusters silently ignore a change.
+// For example, the result follows "The brokers may be behind, " and starts with "or the cluster ignores it".
 func adviceIfIgnored(c plans.StepConfig) string {
 	if c.After == nil {
 		return "or the cluster enforces it. If the cluster does, add it to ignore_config"
@@ -179,7 +180,9 @@ func (k *SetConfig) Gate(t *step.Task) *event.Blocker {
 	isDenied := func(u state.Unread) bool { return u.What == state.PartBrokerConfig && u.Cause.IsDenial() }
 	isAfterUnknown := after == 0
 	if isAfterUnknown && slices.ContainsFunc(k.job.Initial.Unread, isDenied) {
-		return health.MinISRUnknown(t.Topic).LastingIf(true) // ballast lacks the right to read the inherited value.
+		blocker := health.MinISRUnknown(t.Topic)
+		blocker.Lasting = true // Waiting does not help: ballast lacks the right to read the inherited value.
+		return blocker
 	}
 	return k.health.MinISRGate(t.Topic, before, after)
 }
@@ -191,8 +194,9 @@ func (k *SetConfig) minISRAfter(topic string, override *plans.StepConfig) int {
 		return topicconfig.IntValue(*override.After)
 	}
 	inherited := k.health.InheritedMinISR(topic)
-	// The step only says that the override is removed. The plan's change also has the value that the topic inherits.
-	inheritedInPlan := k.job.Changes[topic].Changed(override.Name).After
+	// A plans.StepConfig has only overrides. A plans.ConfigChange has effective values, which can be inherited.
+	effective := k.job.Changes[topic].Changed(override.Name)
+	inheritedInPlan := effective.After
 	isInheritedUnknown := inherited == 0
 	if isInheritedUnknown && inheritedInPlan != nil {
 		// Without the right to read broker configs, use the value that the planner has inferred from other

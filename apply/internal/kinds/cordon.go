@@ -53,9 +53,12 @@ func cordonKey(t *step.Task) temporary.Key {
 // uncordoned returns the log dirs of a task's broker that are not cordoned by the given value of
 // cordoned.log.dirs.
 func (k *Cordon) uncordoned(t *step.Task, value string) (paths []string) {
+	if value == allLogDirs {
+		return nil
+	}
 	listed := lists.Map(strings.Split(value, ","), strings.TrimSpace)
 	for _, dir := range k.disks.Dirs[*t.Step.Broker] {
-		if !slices.Contains(listed, dir.Path) && value != allLogDirs {
+		if !slices.Contains(listed, dir.Path) {
 			paths = append(paths, dir.Path)
 		}
 	}
@@ -68,12 +71,12 @@ func (k *Cordon) uncordoned(t *step.Task, value string) (paths []string) {
 // single log dirs, such as "/a". In that case:
 //
 //   - A cordon appends the other log dirs, which gives "/a,/b".
-//   - An uncordon restores "/a" from the journal. If the journal lacks that list, known can be false. See
-//     listBeforeDrain.
+//   - An uncordon restores "/a" from the journal.
+//
+// The second result is false if an uncordon cannot tell which list to restore.
 func (k *Cordon) value(t *step.Task) (value *string, known bool) {
 	own := k.shown[cordonKey(t)].Own
-	hasSeveralDirs := len(k.disks.Dirs[*t.Step.Broker]) > 1
-	hasList := namesPaths(own) && hasSeveralDirs // The path of a broker's only log dir means the same as "*".
+	hasList := k.hasList(t)
 	switch {
 	case *t.Step.Cordon && hasList:
 		extended := append([]string{*own}, k.uncordoned(t, *own)...)
@@ -86,6 +89,13 @@ func (k *Cordon) value(t *step.Task) (value *string, known bool) {
 	return nil, true
 }
 
+// hasList reports whether a task's broker has an override of cordoned.log.dirs that lists single log dirs.
+// The path of a broker's only log dir does not count, because it means the same as "*".
+func (k *Cordon) hasList(t *step.Task) bool {
+	hasSeveralDirs := len(k.disks.Dirs[*t.Step.Broker]) > 1
+	return hasSeveralDirs && namesPaths(k.shown[cordonKey(t)].Own)
+}
+
 // namesPaths reports whether a value of cordoned.log.dirs lists single log dirs.
 func namesPaths(value *string) bool {
 	return value != nil && *value != "" && *value != allLogDirs
@@ -94,6 +104,7 @@ func namesPaths(value *string) bool {
 // listBeforeDrain returns the log dirs that were cordoned before a drain extended the list. If the current list has
 // all log dirs and the journal does not say which ones the drain has added, it returns the current list and false.
 func (k *Cordon) listBeforeDrain(t *step.Task, current string) (list *string, known bool) {
+	// If the journal has no list for the broker, recorded is "", and wasExtended is false.
 	recorded := k.session.Recorded.Cordons[*t.Step.Broker]
 	if wasExtended := strings.HasPrefix(current, recorded+","); wasExtended { // "/a" has become "/a,/b".
 		return &recorded, true
@@ -109,9 +120,7 @@ func (k *Cordon) listBeforeDrain(t *step.Task, current string) (list *string, kn
 func (k *Cordon) Admit(ready []*step.Task) ([]*step.Task, error) {
 	earlier := map[state.BrokerID]string{}
 	for _, t := range ready {
-		value, _ := k.value(t)
-		extendsList := *t.Step.Cordon && *value != allLogDirs
-		if extendsList {
+		if *t.Step.Cordon && k.hasList(t) {
 			earlier[*t.Step.Broker] = *k.shown[cordonKey(t)].Own
 		}
 	}

@@ -21,8 +21,8 @@ import (
 // every replica list that names a cordoned broker, even if that broker already has the replica.
 // While the cordon is lifted, Kafka can place new topics on the broker.
 //
-// The journal records a cordon before it is lifted, so the next run can restore it after a crash. That run's files must
-// still declare the drain: a journal alone cannot cordon a broker.
+// The journal records a cordon before it is lifted, so the next run can restore it after a crash. That run restores
+// the cordon only if its files still declare the drain.
 type cordonLifter struct {
 	session *session.Session
 	// declared lists the brokers that the files keep cordoned. See plans.Broker.KeepsCordon.
@@ -67,7 +67,7 @@ func (c *cordonLifter) lift(needed map[state.BrokerID]bool) (mustWait bool, err 
 				return false, err
 			}
 		}
-		if wasJustLifted := c.session.Clock.Now().Sub(c.liftedAt[id]) < heartbeat; wasJustLifted {
+		if at, wasLifted := c.liftedAt[id]; wasLifted && c.session.Clock.Now().Sub(at) < heartbeat {
 			mustWait = true
 		}
 	}
@@ -89,11 +89,11 @@ func (c *cordonLifter) liftOne(id state.BrokerID) error {
 			return err
 		}
 	}
-	// Lift only what the drain has added. If it has extended somebody's list "/b" to "/b,/a", then "/b" stays
-	// cordoned. Otherwise stillCordoned is nil, which deletes the config.
+	// Lift only what the drain has added. If the drain has extended the list "/b" to "/b,/a", then "/b" stays
+	// cordoned. If the drain has extended no list, stillCordoned stays nil, which deletes the config.
 	beforeDrain, duringDrain := c.session.Recorded.Cordons[id], c.session.Recorded.Lifted[id]
 	var stillCordoned *string
-	if strings.HasPrefix(duringDrain, beforeDrain+",") {
+	if drainExtendedList := strings.HasPrefix(duringDrain, beforeDrain+","); drainExtendedList {
 		stillCordoned = &beforeDrain
 	}
 	accepted, err := c.write(id, stillCordoned)
@@ -134,8 +134,7 @@ func (c *cordonLifter) restoreAll() error {
 	const tries, pause = 3, 200 * time.Millisecond
 	for range tries {
 		clear(c.retryAt)
-		var keepLifted map[state.BrokerID]bool // none
-		if err := c.restore(keepLifted); err != nil {
+		if err := c.restore(nil); err != nil {
 			return err
 		}
 		if len(c.session.View.Live(c.lifted())) == 0 {
@@ -183,11 +182,12 @@ func (c *cordonLifter) write(id state.BrokerID, value *string) (accepted bool, e
 	return errs[0] == nil, nil
 }
 
-func (c *cordonLifter) report(kind event.Kind, id state.BrokerID, message string) {
+// report emits an event about a broker. The format has one %d, for the broker's id.
+func (c *cordonLifter) report(kind event.Kind, id state.BrokerID, format string) {
 	c.session.Emit(event.Event{
 		Kind:    kind,
 		Address: plans.BrokerAddress(id),
 		Brokers: []state.BrokerID{id},
-		Message: fmt.Sprintf(message, id),
+		Message: fmt.Sprintf(format, id),
 	})
 }

@@ -65,8 +65,8 @@ func (k *CreateTopic) Check(t *step.Task) step.Observation {
 	}
 	why, remedy := differsFrom(k.session.View, topic, t.Step)
 	isCreatedByTask := t.Reply == step.CarriedOut
-	mayBeCausedByCluster := remedy != nil // differsFrom has a remedy only for what a cluster can override.
-	if why != "" && isCreatedByTask && mayBeCausedByCluster {
+	mayBeOverridden := remedy != nil // differsFrom gives a remedy only if the cluster may have overridden the request.
+	if why != "" && isCreatedByTask && mayBeOverridden {
 		return step.Altered("the cluster has created it, but %s", why).With(remedy)
 	}
 	if why != "" {
@@ -82,8 +82,9 @@ func (k *CreateTopic) Check(t *step.Task) step.Observation {
 		case sameOverride(key, shown.Own, c.After):
 			continue // This config is as planned.
 		case isCreatedByTask:
+			orClusterIgnoresIt := adviceIfIgnored(c)
 			return step.Altered("the cluster accepted %s, but it is %s. Either somebody has changed it, %s",
-				describeChange(c), state.QuoteValue(shown.Own), adviceIfIgnored(c))
+				describeChange(c), state.QuoteValue(shown.Own), orClusterIgnoresIt)
 		default:
 			return step.Conflict("it already exists, but %s is %s", c.Name, showOverride(key, shown.Own, c.After))
 		}
@@ -137,8 +138,8 @@ func (k *CreateTopic) Request(ctx context.Context, tasks []*step.Task) ([]error,
 // have caused the difference, as a hosted cluster does when it overrides the request.
 func differsFrom(v *session.View, t *state.Topic, s *plans.Step) (why string, remedy *diag.Remedy) {
 	planned := s.Growth().After
-	hasTooManyMoves := len(s.Moves) > planned // Such a step is malformed, and would make the slicing below panic.
-	if len(t.Partitions) != planned || hasTooManyMoves {
+	isMalformed := len(s.Moves) > planned // A valid step has at most one replica list for each partition.
+	if len(t.Partitions) != planned || isMalformed {
 		return fmt.Sprintf("it has %s, not %d", phrase.Count(len(t.Partitions), "partition"), planned), nil
 	}
 	factor := v.HostedFactor(t)

@@ -72,7 +72,7 @@ func (k *DeleteTopic) Unconsented(s *plans.Step, live *state.Snapshot) string {
 
 // whyNotDeletable returns the reason why a topic must not be deleted, or "" if it can be. A topic with
 // tiered storage needs explicit consent, because its remote records are in no log dir and cannot be
-// measured.
+// measured. If the topic must be empty, whyNotDeletable reads its offsets from the cluster.
 func (k *DeleteTopic) whyNotDeletable(s *plans.Step, live *state.Snapshot) string {
 	change := k.job.Changes[s.Topic]
 	offersNoSizes := live.Lacks(state.DescribeLogDirsAPI)
@@ -106,9 +106,9 @@ func (k *DeleteTopic) whyNotDeletable(s *plans.Step, live *state.Snapshot) strin
 }
 
 // whyNotEmpty returns "" if the offsets of all partitions show that a topic has no records. Otherwise it
-// returns the reason to keep the topic. Offsets are more current than the sizes of log dirs. The reason
-// can quote rule, which says why the topic must be empty, such as "max_bytes is 0".
-func (k *DeleteTopic) whyNotEmpty(t *state.Topic, rule string) string {
+// returns the reason to keep the topic. Offsets are more current than the sizes of log dirs.
+// whyMustBeEmpty is a text for the message, such as "max_bytes is 0".
+func (k *DeleteTopic) whyNotEmpty(t *state.Topic, whyMustBeEmpty string) string {
 	var offsets map[int32]state.Offsets
 	readOffsets := func(ctx context.Context) (err error) {
 		offsets, err = k.session.Cluster.Offsets(ctx, t.Name)
@@ -124,7 +124,7 @@ func (k *DeleteTopic) whyNotEmpty(t *state.Topic, rule string) string {
 			return fmt.Sprintf("the offsets of partition %d cannot be read, so it may hold records", i)
 		}
 		if o.Earliest != o.Latest {
-			return fmt.Sprintf("partition %d has records %d to %d, and %s", i, o.Earliest, o.Latest-1, rule)
+			return fmt.Sprintf("partition %d has records %d to %d, and %s", i, o.Earliest, o.Latest-1, whyMustBeEmpty)
 		}
 	}
 	return ""

@@ -76,9 +76,10 @@ func (k *Demote) Check(t *step.Task) step.Observation {
 	}
 	a := k.job.Assignment(t.Partition())
 	changesBrokers := !state.SameSet(a.Before, a.After)
-	hasMoveBegun := p.IsOn(a.After) || (changesBrokers && p.IsMovingTo(a.After))
+	hasMoveEnded := p.IsOn(a.After)
+	isMoveRunning := changesBrokers && p.IsMovingTo(a.After) // A plan that only reorders starts no copy.
 	// For [1 2 3] -> [2 3 4], the reordered list [2 3 1] is a stopover: apply itself submits it on the way.
-	followsPlan := hasMoveBegun || a.IsStopover(p.Target())
+	followsPlan := hasMoveEnded || isMoveRunning || a.IsStopover(p.Target())
 	hasPlannedLeader := p.Leader == t.Move.After[0]
 	hasLeaderChanged := p.Leader != a.LeaderBefore && p.Leader != state.NoLeader
 	if followsPlan && (hasPlannedLeader || hasLeaderChanged) {
@@ -89,8 +90,8 @@ func (k *Demote) Check(t *step.Task) step.Observation {
 
 // Gate opens if the request changes only the order of the replicas, and the new leader is in sync.
 //
-// Its own blockers are lasting, so the run does not wait for them. Waiting would delay the partition's move, which
-// comes after the demotion and can be an urgent repair.
+// Otherwise the run postpones the task at once (see event.Blocker.Lasting). Waiting would delay the partition's move,
+// which comes after the demotion and can be an urgent repair.
 func (k *Demote) Gate(t *step.Task) *event.Blocker {
 	tp, leader := t.Partition(), t.Move.After[0]
 	p := k.session.View.Partition(tp)
@@ -124,12 +125,12 @@ func (k *Demote) IsUrgent(t *step.Task) bool { return !k.isHandover(t) }
 // to reorder, so the gate stays closed. Check completes the task when the move has changed the leader.
 func (k *Demote) handoverGate(t *step.Task) *event.Blocker {
 	if len(t.PostponedBy) > 0 {
-		return t.Blocker
+		return t.Blocker // Keep the blocker that the task already has.
 	}
 	return k.health.Unhealthy
 }
 
-// Admit lifts the cordons that block ready tasks, and restores the cordons that no longer block any task. It starts as
+// Admit restores the cordons that no longer block any task, and lifts the cordons that block ready tasks. It starts as
 // many tasks as the limit on leader changes allows.
 func (k *Demote) Admit(ready []*step.Task) ([]*step.Task, error) {
 	keepLifted := k.brokersToSubmit(lists.Filter(k.tasks, (*step.Task).Active))
@@ -139,8 +140,8 @@ func (k *Demote) Admit(ready []*step.Task) ([]*step.Task, error) {
 	if mustWait, err := k.cordons.lift(k.brokersToSubmit(ready)); mustWait || err != nil {
 		return nil, err
 	}
-	demotions := lists.Filter(ready, k.IsUrgent)
 	handovers := lists.Filter(ready, k.isHandover)
+	demotions := lists.Filter(ready, func(t *step.Task) bool { return !k.isHandover(t) })
 	var admitted []*step.Task
 	for _, t := range slices.Concat(demotions, handovers) {
 		isAlreadyCounted := t.Retries > 0 // The first attempt has counted against the limit.
@@ -181,23 +182,23 @@ func (k *Demote) Annotate(w *journal.Write, tasks []*step.Task) {
 // controller handles both requests, so the election need not wait until the metadata shows the reorder.
 func (k *Demote) Request(ctx context.Context, tasks []*step.Task) ([]error, error) {
 	errOf := map[*step.Task]error{}
-	if reordered := lists.Filter(tasks, k.needsReorder); len(reordered) > 0 {
-		errs, err := k.session.Cluster.Reassign(ctx, lists.Map(reordered, func(t *step.Task) state.Reassignment {
+	if toReorder := lists.Filter(tasks, k.needsReorder); len(toReorder) > 0 {
+		errs, err := k.session.Cluster.Reassign(ctx, lists.Map(toReorder, func(t *step.Task) state.Reassignment {
 			return state.Reassignment{TopicPartition: t.Partition(), Replicas: t.Move.After}
 		}))
 		if err != nil {
 			return nil, err
 		}
-		for i, t := range reordered {
+		for i, t := range toReorder {
 			errOf[t] = errs[i]
 		}
 	}
-	if elected := lists.Filter(tasks, func(t *step.Task) bool { return errOf[t] == nil }); len(elected) > 0 {
-		errs, err := k.session.Cluster.ElectPreferred(ctx, step.PartitionsOf(elected))
+	if toElect := lists.Filter(tasks, func(t *step.Task) bool { return errOf[t] == nil }); len(toElect) > 0 {
+		errs, err := k.session.Cluster.ElectPreferred(ctx, step.PartitionsOf(toElect))
 		if err != nil {
 			return nil, err
 		}
-		for i, t := range elected {
+		for i, t := range toElect {
 			errOf[t] = errs[i]
 		}
 	}

@@ -17,7 +17,7 @@ import (
 
 // ElectLeaders is the kind of step that makes the preferred leader of a partition its leader. It has one
 // task per partition, and never causes an unclean election.
-// If a leader restarts after its election, the run does not elect it again. That takes `ballast elect`.
+// If a leader restarts after its election, the run does not elect it again. Use `ballast elect` for that.
 type ElectLeaders struct {
 	step.Basic
 	session       *session.Session
@@ -68,7 +68,7 @@ func (k *ElectLeaders) Check(t *step.Task) step.Observation {
 func (k *ElectLeaders) Gate(t *step.Task) *event.Blocker {
 	p := k.session.View.Partition(t.Partition())
 	preferred := t.Move.After[0]
-	if !p.IsOn(t.Move.After) { // The partition is moving. Otherwise Check would have reported a conflict.
+	if !p.IsOn(t.Move.After) { // A move must first bring the planned replicas.
 		return k.health.RunningMove(t.Partition())
 	}
 	if !slices.Contains(p.ISR, preferred) || !k.session.View.Alive[preferred] {
@@ -81,8 +81,8 @@ func (k *ElectLeaders) Gate(t *step.Task) *event.Blocker {
 
 // Admit starts as many elections as the limit on leader changes allows.
 func (k *ElectLeaders) Admit(ready []*step.Task) ([]*step.Task, error) {
-	isAllowed := func(t *step.Task) bool { return k.leaderChanges.TryElection(t.Partition(), k.session.View.At) }
-	return lists.Filter(ready, isAllowed), nil
+	takeFromBudget := func(t *step.Task) bool { return k.leaderChanges.TryElection(t.Partition(), k.session.View.At) }
+	return lists.Filter(ready, takeFromBudget), nil
 }
 
 func (k *ElectLeaders) Request(ctx context.Context, tasks []*step.Task) ([]error, error) {

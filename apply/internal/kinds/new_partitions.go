@@ -22,6 +22,7 @@ type newPartitions struct {
 
 var _ step.Placer = (*newPartitions)(nil)
 
+// Tasks returns the tasks of the steps, and keeps them for nextBatch.
 func (k *newPartitions) Tasks(steps []*plans.Step) []*step.Task {
 	k.tasks = k.Basic.Tasks(steps)
 	return k.tasks
@@ -46,8 +47,8 @@ func (k *newPartitions) nextBatch(ready []*step.Task) []*step.Task {
 	unseen := 0
 	for _, t := range k.tasks {
 		isAwaited := t.Status == step.Submitted && t.Active()
-		isShown := t.Seen == step.StageInProgress // The partitions exist, and only lack leaders.
-		if isAwaited && !isShown {
+		onlyLacksLeaders := t.Seen == step.StageInProgress // The brokers already show the new partitions.
+		if isAwaited && !onlyLacksLeaders {
 			unseen += added(t)
 		}
 	}

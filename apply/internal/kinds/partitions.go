@@ -51,8 +51,8 @@ func (k *AddPartitions) Check(t *step.Task) step.Observation {
 		return step.NotStarted
 	}
 	why, remedy := differsFrom(k.session.View, topic, t.Step)
-	// There is a remedy only for differences that a cluster can cause itself, by overriding the request.
-	isCausedByCluster := t.Reply == step.CarriedOut && remedy != nil
+	mayBeOverridden := remedy != nil // differsFrom gives a remedy only if the cluster may have overridden the request.
+	isCausedByCluster := t.Reply == step.CarriedOut && mayBeOverridden
 	if why != "" && isCausedByCluster {
 		return step.Altered("the cluster has added them, but %s", why).With(remedy)
 	}
@@ -66,8 +66,8 @@ func (k *AddPartitions) Check(t *step.Task) step.Observation {
 // Kafka requires new partitions to have as many replicas as partition 0, and during a move it counts both
 // the old and the new replicas.
 //
-// A step without replica lists has no gate. Its cluster places replicas itself, and can move them at any
-// time.
+// Step.Moves has the replica lists of the new partitions. It is empty if the cluster places replicas itself.
+// Such a cluster can move replicas at any time, so the step then has no gate.
 func (k *AddPartitions) Gate(t *step.Task) *event.Blocker {
 	if len(t.Step.Moves) == 0 {
 		return nil
@@ -90,7 +90,7 @@ func (k *AddPartitions) Gate(t *step.Task) *event.Blocker {
 	}
 	factor := len(topic.Partitions[0].Replicas)
 	if planned := len(t.Step.Moves[0].After); factor != planned {
-		first := state.TopicPartition{Topic: t.Topic}
+		first := state.TopicPartition{Topic: t.Topic, Partition: 0}
 		// Partition 0 may have been moved already, and the brokers may not show that yet. So the difference counts
 		// as lasting only after state.LagTimeout.
 		isLasting := t.Blocker != nil && k.session.View.At.Sub(t.BlockedSince) >= state.LagTimeout

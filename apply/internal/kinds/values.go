@@ -43,7 +43,7 @@ type brokerValues struct {
 	entities map[string]map[string]string
 }
 
-// NewSetValues returns the kind for one run.
+// NewSetValues returns this kind of step for one run.
 func NewSetValues(s *session.Session, job *step.Job, h *health.Health) *SetValues {
 	return &SetValues{session: s, job: job, health: h}
 }
@@ -103,7 +103,8 @@ func (k *SetValues) Precondition() error {
 			unknown = append(unknown, c.Kind().Noun+": "+cmp.Or(set.Unreadable, "the cluster does not offer them"))
 			continue
 		}
-		// If the plan already shows a loss without consent, apply.CheckPlan refuses it, with better advice.
+		// Look only for losses that apply.CheckPlan misses. CheckPlan refuses a plan that itself shows a loss without
+		// consent, and gives better advice.
 		isRefusedByCheckPlan := !c.AllowDataLoss && c.LosesData()
 		if !isRefusedByCheckPlan {
 			losses = append(losses, c.UnconsentedLosses(live, k.job.Plan.Changes)...)
@@ -120,8 +121,8 @@ func (k *SetValues) Precondition() error {
 func (k *SetValues) Destroys(s *plans.Step) bool {
 	kind := k.change(s).Kind()
 	return slices.ContainsFunc(s.Config, func(c plans.StepConfig) bool {
-		topicConfig := kind.Key(c.Name).Topic // Topics inherit log.retention.ms as retention.ms, for example.
-		return plans.CanDeleteRecords(topicConfig)
+		topicConfigName := kind.Key(c.Name).Topic // For log.retention.ms, this is "retention.ms".
+		return plans.CanDeleteRecords(topicConfigName)
 	})
 }
 
@@ -134,7 +135,7 @@ func (k *SetValues) Unconsented(s *plans.Step, snapshot *state.Snapshot) string 
 	if err != nil || !live.Values[c.Block].IsKnown() {
 		return "its values cannot be read"
 	}
-	// UnconsentedLosses skips a topic if it gets the change that creates the topic.
+	// Passing the plan's creations makes UnconsentedLosses skip the new topics.
 	created := lists.Filter(k.job.Plan.Changes, func(topic plans.Change) bool { return topic.Action == plans.Create })
 	if losses := c.UnconsentedLosses(live, created); len(losses) > 0 {
 		return strings.Join(losses, "; ") + ", which the plan does not show"
@@ -174,7 +175,7 @@ func (k *SetValues) readFromAll(kind *state.ValueKind) []brokerValues {
 // Check completes a task once all answering brokers show it.
 func (k *SetValues) Check(t *step.Task) step.Observation {
 	if t.Blocked() {
-		return step.NotStarted
+		return step.NotStarted // Read does not ask the brokers for a blocked task.
 	}
 	c := k.change(t.Step)
 	answers := k.shown[c.Kind()]

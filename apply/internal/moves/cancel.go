@@ -99,7 +99,7 @@ func (c *cancellation) runRounds() error {
 		if len(c.pending) == 0 {
 			break
 		}
-		if awaitsMetadata := len(c.showsBy) > 0; awaitsMetadata {
+		if hasSentRequest := len(c.showsBy) > 0; hasSentRequest {
 			lag.Report(c.session, "the cancel of "+phrase.List("%s", lists.Map(c.pending, plans.Move.Key)))
 		}
 		if err := c.session.Sleep(cancelPoll); err != nil {
@@ -115,17 +115,19 @@ func (c *cancellation) update() map[cancelStage][]plans.Move {
 	due := map[cancelStage][]plans.Move{}
 	var pending []plans.Move
 	for _, m := range c.pending {
-		switch stage := c.stageOf(m); stage {
+		switch stage := c.correctedStage(m); stage {
 		case undone:
 			c.cancelled = append(c.cancelled, m)
 		case wouldLoseData:
 			why := fmt.Sprintf("its old brokers %v are all down, so it would lose its leader", m.Before)
 			c.refused = append(c.refused, refusedCancel(m, why+". Start one of them, or let the move finish"))
 		case tooLate:
-			// Stale metadata of a cancelled move can look as if the move had finished. So give up on the move only
-			// if its topic is gone, or if the cancel has had time to become visible.
+			// The move leaves the pending list, and counts neither as cancelled nor as refused. But stale metadata of a
+			// cancelled move can look as if the move had finished. So the move stays while a cancel may still show.
 			exists := c.session.View.Partition(m.Key()) != nil
-			if exists && now.Before(c.showsBy[m.Key()]) {
+			deadline, wasSent := c.showsBy[m.Key()]
+			cancelMayStillShow := exists && wasSent && now.Before(deadline)
+			if cancelMayStillShow {
 				pending = append(pending, m)
 			}
 		case waitForEnd:
@@ -144,15 +146,18 @@ func (c *cancellation) update() map[cancelStage][]plans.Move {
 	return due
 }
 
-// stageOf returns the result of stageOfCancel, corrected for the cases in which the view can be stale.
-func (c *cancellation) stageOf(m plans.Move) cancelStage {
-	shown := stageOfCancel(c.session.View, m)
+// correctedStage returns how far the cancellation of a move has come. It corrects stageInView in two cases in which
+// the metadata can be stale.
+func (c *cancellation) correctedStage(m plans.Move) cancelStage {
+	shown := stageInView(c.session.View, m)
 	looksOver := shown == undone || c.session.View.Ending[m.Key()]
 	switch {
 	case looksOver && c.needsReorder[m.Key()]:
-		return sendReorder // The accepted cancel has changed the order, even if the view does not show that yet.
+		// Kafka has accepted a cancel that changes the order. So the reorder is due, whatever order the view shows.
+		return sendReorder
 	case shown == sendReorder && c.session.MayUndoMove(m.Key(), m.Before):
-		return waitForEnd // The move only looks cancelled. If it has finished, a reorder would copy data back.
+		// The view shows the old replicas, but the move may have finished. A reorder would then copy the data back.
+		return waitForEnd
 	}
 	return shown
 }
@@ -237,10 +242,10 @@ const (
 	wouldLoseData                    // A cancel would leave the partition without a live replica.
 )
 
-// stageOfCancel returns how far the cancellation of a move has come in a view. It never returns
+// stageInView returns how far the cancellation of a move has come in a view. It never returns
 // sendReorder while the move is in progress, because submitting the old list would then start a second
 // move.
-func stageOfCancel(v *session.View, m plans.Move) cancelStage {
+func stageInView(v *session.View, m plans.Move) cancelStage {
 	p := v.Partition(m.Key())
 	switch {
 	case p == nil:

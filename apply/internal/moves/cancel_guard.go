@@ -18,8 +18,8 @@ import (
 // A cancel drops all new replicas of a move. That includes a replica that is already in sync, and that the
 // partition may now need to reach its min ISR.
 //
-// SafeToCancel also refuses a move that has kept new replicas through a retarget. Kafka counts them as old replicas,
-// so a cancel would keep them and raise the replication factor. See plans.RunningMove.Inherited.
+// SafeToCancel also refuses a move that has taken over new replicas from an earlier move. Kafka's cancel would keep
+// those replicas, and so raise the replication factor. See plans.RunningMove.Inherited for an example.
 func SafeToCancel(s *session.Session, moves []plans.Move) (safe []plans.Move, refused []step.Left, err error) {
 	if len(moves) == 0 {
 		return nil, nil, nil
@@ -81,6 +81,9 @@ func SpareRepairs(
 
 // cancelStopsWrites reports whether a partition accepts writes with acks=all only because of the replicas
 // that its move adds. If minISR is 0, it is unknown, and the worst case is assumed.
+//
+// It returns false if a cancel would leave no replica in sync. The function Cancel, or Kafka itself, refuses such a
+// cancel with a more exact reason.
 func cancelStopsWrites(v *session.View, m plans.Move, p *state.Partition, minISR int) bool {
 	if p == nil {
 		return false
@@ -90,8 +93,6 @@ func cancelStopsWrites(v *session.View, m plans.Move, p *state.Partition, minISR
 	case len(after.ISR) == len(p.ISR):
 		return false
 	case len(after.ISR) == 0:
-		// No replica would be left in sync. The function Cancel, or Kafka itself, refuses such a cancel
-		// with a more exact reason, so it is not reported here.
 		return false
 	case minISR == 0: // In the worst case, writes need all replicas.
 		return len(after.ISR) < len(after.Replicas)

@@ -43,7 +43,8 @@ func CancelLogDirMoves(
 ) (cancelled []plans.LogDirMove, refused []step.Left, err error) {
 	// over has the moves that have ended, but not because of this cancel.
 	var over []plans.LogDirMove
-	lastErrs := map[state.AlterLogDir]error{} // It has an entry, possibly nil, for each move whose cancel was sent.
+	sent := map[state.AlterLogDir]bool{}      // the moves whose cancel was sent
+	lastErrs := map[state.AlterLogDir]error{} // the result of each move's latest cancel
 	began := s.Clock.Now()
 	for len(moves) > 0 {
 		answers := s.Cluster.ReplicaSizes(s.ReadCtx, partitionsByBroker(moves))
@@ -53,7 +54,7 @@ func CancelLogDirMoves(
 		for _, m := range moves {
 			answer, answered := answers[m.Broker]
 			currentDir, futureDir := answer.Find(m.TopicPartition)
-			lastErr, wasSent := lastErrs[m.Request()]
+			wasSent, lastErr := sent[m.Request()], lastErrs[m.Request()]
 			// If the move finishes right before the cancel arrives, the cancel starts a move back to the
 			// old log dir. That move has to be cancelled too.
 			isMoving := futureDir == m.To || (wasSent && futureDir == m.From)
@@ -75,9 +76,10 @@ func CancelLogDirMoves(
 				unanswered = append(unanswered, m)
 			}
 		}
-		errs, err := disks.AlterLogDirs(s, journal.OpCancelLogDir, requests)
-		for i := range errs {
-			lastErrs[moving[i].Request()] = errs[i]
+		requestErrs, err := disks.AlterLogDirs(s, journal.OpCancelLogDir, requests)
+		for i, requestErr := range requestErrs {
+			sent[moving[i].Request()] = true
+			lastErrs[moving[i].Request()] = requestErr
 		}
 		moves = append(unanswered, moving...)
 		if err == nil && len(moves) > 0 {

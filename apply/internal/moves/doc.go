@@ -1,14 +1,16 @@
 // Package moves implements the two kinds of step that copy data. reassign.go moves partitions between
 // brokers, and log_dirs.go moves replicas between the log dirs of one broker. Read reassign.go first.
-// Its parts are:
+// It uses these files:
 //
 //	queue.go      holds the moves in the order in which they start
 //	pause.go      holds back tasks during a pause; slow.go slows the running copies
-//	meter.go      measures how far the copies have come
+//	meter.go      measures how far the copies have come; copied.go sums their bytes by broker
+//	stall.go      detects moves that stand still or fall behind their producers
 //	traffic.go    measures how fast producers write to the moving partitions
 //	speeds.go     measures how fast brokers copy, for -max-duration
 //	window.go     chooses which moves start now
-//	throttles.go  requests the throttles that package throttle computes; earlier_rates.go limits them
+//	throttles.go  requests the rate limits that package throttle computes
+//	              (earlier_rates.go handles the rates of copies that an earlier run has started)
 //	pacer.go      adapts the throttles to the write delay
 //	progress.go   reports the progress of both kinds of move
 //	takeover.go   replaces the moves of earlier runs; stuck.go finds foreign moves that block a repair
@@ -16,6 +18,8 @@
 //	outage.go     reports when such partitions accept writes again
 //	writes.go     keeps the moving partitions writable
 //	space.go      keeps the copies from filling a disk
+//	lag.go        tells whether a broker has learned of a move
+//	batch.go      describes a batch of moves, and the checks that it has passed
 //
 // The files cancel*.go cancel moves, both during a run and for `ballast cancel`.
 //
@@ -25,5 +29,5 @@
 //   - A gate is a check before a task starts. A closed gate returns a blocker, which says what the task waits for.
 //   - A retarget submits a new replica list for a partition that is still moving, and so keeps its copies.
 //   - A broker is behind if its metadata does not show the latest changes yet.
-//   - A disk turn is a move's place in the order in which copies get scarce disk space.
+//   - If disk space is scarce, moves queue for it. A disk turn is a move's position in that queue.
 package moves

@@ -21,15 +21,15 @@ func (t *throttles) keepsRate(m *move) bool {
 	if isInPlan := m.Step != nil; isInPlan {
 		return false
 	}
-	// If this run has no throttle and -throttle is not given, nothing replaces the earlier rate, so it stays.
-	// A rate that a pause has left behind gets no such protection.
+	// A run without a throttle leaves the earlier rate in place. There are two exceptions: -throttle has turned
+	// the throttle off, or the earlier rate is that of a pause.
 	hasNoThrottleSetting := t.rates == nil && !t.job.ThrottleGiven
 	if hasNoThrottleSetting && !t.wasSlowed(m) {
 		return true
 	}
 	if later := m.later; later != nil { // This run's plan moves the same partition again.
-		// The move keeps its rate only if it is about to be cancelled. Otherwise it follows this run's throttle.
-		isAboutToBeCancelled := later.replacement == plans.CancelFirst && later.Active() && later.Blocker == nil
+		// m follows this run's throttle, unless the later move is about to cancel m.
+		isAboutToBeCancelled := later.takeover == plans.CancelFirst && later.Active() && later.Blocker == nil
 		return isAboutToBeCancelled
 	}
 	return m.Unrelated // A move outside -target is left alone.
@@ -103,41 +103,45 @@ func (t *throttles) earlierRate(key temporary.Key) (rate int64, known bool) {
 	if recorded, ok := t.earlier[key]; ok {
 		return recorded, true
 	}
-	// The earlier run has recorded nothing if the broker already had the right rate.
+	// A run records no rate that the broker already has. So without a record, use the broker's own value.
 	return initialOverride(t.job, key)
 }
 
-// keepEarlierRates corrects the wanted rates that the copies of earlier runs use:
-//
-//   - If only those copies use a rate, it returns to its earlier value.
-//   - If this run's copies use it too, it stays as wanted. Once the run is stopping, it gets the lower of both values.
-//
-// A correction never undoes a cut. If a high write delay made this run cut a rate to 10 MB/s, an earlier value of
-// 50 MB/s comes back as only 10 MB/s.
+// keepEarlierRates puts the rates of earlier runs back into wanted, for the copies that should keep their speed.
+// It leaves a rate as wanted while this run's own copies use that rate too.
 func (t *throttles) keepEarlierRates(wanted temporary.Wanted, uses rateUses) {
 	for key, use := range uses {
 		if !use.kept {
 			continue
 		}
-		rate, known := t.earlierRate(key)
+		earlier, known := t.earlierRate(key)
 		if !known {
 			continue
 		}
 		if use.own {
-			// Remember a cut now, so that it still limits the rate after this run's copies have ended.
-			t.afterCut[key] = t.rates.AfterCut(key)
-			if !t.session.Stopping {
-				continue // The earlier copies share this run's rate.
-			}
-			if isLeftByPause(t.session, t.job, key) {
-				continue // The earlier value was set by a pause, so this run's rate stays.
-			}
-			// The run is stopping, and nobody will adjust the rate for the copies of either run. So leave the lower one.
-			rate = min(rate, int64(topicconfig.IntValue(wanted[key].Value)))
+			t.rememberCut(key)
 		}
-		if rateAfterCut := t.afterCut[key]; rateAfterCut > 0 {
-			rate = min(rate, rateAfterCut)
+		switch {
+		case !use.own: // Only the copies of earlier runs use the rate.
+			wanted[key] = t.wantAtMostCut(key, earlier)
+		case !t.session.Stopping: // The copies of both runs share this run's rate.
+		case isLeftByPause(t.session, t.job, key): // The earlier rate is that of a pause, so this run's rate stays.
+		default: // The run is stopping, and nobody will adjust the shared rate any more. So leave the lower one.
+			own := int64(topicconfig.IntValue(wanted[key].Value))
+			wanted[key] = t.wantAtMostCut(key, min(earlier, own))
 		}
-		wanted[key] = temporary.Want{Value: strconv.FormatInt(rate, 10)}
 	}
+}
+
+// rememberCut notes a rate if this run has cut it because of a high write delay. The cut then still limits
+// the rate after this run's own copies have ended.
+func (t *throttles) rememberCut(key temporary.Key) { t.afterCut[key] = t.rates.AfterCut(key) }
+
+// wantAtMostCut asks for a rate, but for no more than rememberCut has noted. For example, after a cut to 10 MB/s,
+// an earlier rate of 50 MB/s comes back as only 10 MB/s.
+func (t *throttles) wantAtMostCut(key temporary.Key, rate int64) temporary.Want {
+	if limit := t.afterCut[key]; limit > 0 {
+		rate = min(rate, limit)
+	}
+	return temporary.Want{Value: strconv.FormatInt(rate, 10)}
 }

@@ -75,7 +75,7 @@ func TestMovesOfOtherToolsAreNeverCancelled(t *testing.T) {
 
 	f.Recorded.Moves[Orders0] = *m.Move
 	k.meter.measured = f.View.At.Add(time.Minute)
-	reasons, err := k.space.findUnsafe(0)
+	reasons, err := k.space.guardDisks(0)
 	f.Must(err)
 	Expect(t, "own moves to cancel", len(reasons), 1)
 }

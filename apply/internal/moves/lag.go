@@ -9,7 +9,8 @@ import (
 	"ballast/state"
 )
 
-// This file has what moves need to know about brokers that are behind.
+// This file is about brokers whose metadata lacks recent writes. It tells whether a broker has learned of a move, and
+// which moves are too urgent to wait for such brokers.
 
 var (
 	_ step.Placer = (*Reassign)(nil)
@@ -28,7 +29,8 @@ func (k *Reassign) IsShown(t *step.Task, topic *state.Topic) bool {
 	replicas := topic.Partitions[t.Move.Partition].Replicas
 	target := t.Move.After
 	if len(k.Receivers(t)) == 0 {
-		// The move only reorders or drops replicas, so even the old list can begin with the target's brokers.
+		// The move only reorders or drops replicas, so a prefix proves nothing. In [1 2 3] -> [1 2], the old list
+		// already begins with the target.
 		return slices.Equal(replicas, target)
 	}
 	return len(replicas) >= len(target) && state.SameSet(replicas[:len(target)], target)

@@ -194,9 +194,11 @@ func (k *MoveLogDir) Read(tasks []*step.Task) error {
 func (k *MoveLogDir) noteCopied() {
 	copied := map[temporary.Key]int64{}
 	for id, b := range k.brokers {
-		copied[temporary.LogDirRateKey(id)] = unknownBytes
+		key := temporary.LogDirRateKey(id)
 		if b.answered {
-			copied[temporary.LogDirRateKey(id)] = b.copied
+			copied[key] = b.copied
+		} else {
+			copied[key] = unknownBytes
 		}
 	}
 	if rates := k.rates(); rates != nil {
@@ -325,7 +327,7 @@ func (k *MoveLogDir) Gate(t *step.Task) *event.Blocker {
 	case to.Cordoned:
 		return event.ClusterBlocker(plans.GateDiskSpace, id, "Remove the cordon, or plan again.", "%s is cordoned", to)
 	case !k.disks.Fits(to, m.size) && len(to.Claims) == 0:
-		// The move does not fit, although no other copy claims space there. If one does, Admit holds the move back.
+		// The move does not fit even on its own. Admit handles a lack of space while other copies have claims.
 		return k.disks.NoSpace(to, t.Partition(), m.size)
 	}
 	return cmp.Or(
@@ -369,7 +371,8 @@ func (k *MoveLogDir) Admit(ready []*step.Task) (start []*step.Task, err error) {
 		if t.Turn == step.TooLong || isBatchFull || isBrokerBusy {
 			continue
 		}
-		k.prepareThrottle(id)
+		k.stopInheritingRates()
+		k.brokers[id].needsThrottle = true
 		if k.awaitsThrottle(id) {
 			continue
 		}
@@ -388,13 +391,11 @@ func (k *MoveLogDir) markIfTooLong(m *dirMove, queued time.Duration) {
 	m.NeverFits = m.Turn == step.TooLong && k.timeToCopy(m) > k.session.MaxDuration
 }
 
-// prepareThrottle makes Temporary ask for a broker's throttle. From now on, the throttles that earlier runs have left
-// no longer cap this run's rates.
-func (k *MoveLogDir) prepareThrottle(id state.BrokerID) {
+// stopInheritingRates stops the throttles of earlier runs from capping this run's rates, on all brokers.
+func (k *MoveLogDir) stopInheritingRates() {
 	if rates := k.rates(); rates != nil {
 		rates.StopInheriting()
 	}
-	k.brokers[id].needsThrottle = true
 }
 
 // awaitsThrottle reports whether the run has a throttle that a broker has not confirmed yet.
@@ -493,7 +494,12 @@ func (k *MoveLogDir) rateOf(id state.BrokerID) int64 {
 	return k.rates().Of(id)
 }
 
-// Temporary asks for a throttle on each broker that moves replicas, or is about to.
+// Temporary asks for a throttle on each broker that moves replicas, or is about to. A later step
+// overrides an earlier one:
+//
+//  1. A pause slows the running moves. Without a pause or a throttle, they can keep an earlier run's rate.
+//  2. If the run has a throttle, wantRates chooses the rates.
+//  3. A move that Kafka has refused to cancel gets the lowest rate.
 func (k *MoveLogDir) Temporary(wanted temporary.Wanted) {
 	hasThrottle := k.limit() > 0
 	for _, m := range lists.Filter(k.moves, k.isOwnInFlight) {
@@ -501,8 +507,8 @@ func (k *MoveLogDir) Temporary(wanted temporary.Wanted) {
 		switch {
 		case k.session.Pause != nil:
 			k.throttles().slower.lower(wanted, key)
-		case !hasThrottle && !k.takesNewRate(m):
-			wanted.Keep(key) // Keep the rate of the earlier run that started the move.
+		case !hasThrottle && k.keepsEarlierThrottle(m):
+			wanted.Keep(key)
 		}
 	}
 	if hasThrottle {
@@ -516,50 +522,76 @@ func (k *MoveLogDir) Temporary(wanted temporary.Wanted) {
 	}
 }
 
-// takesNewRate reports whether a move of an earlier run gives up its rate. It does if -throttle is given, or if the
-// rate is left over from a pause. A move outside -target always keeps its rate.
-func (k *MoveLogDir) takesNewRate(m *dirMove) bool {
-	key := temporary.LogDirRateKey(m.replica.Broker)
-	return !m.Unrelated && (k.job.ThrottleGiven || isLeftByPause(k.session, k.job, key))
+// keepsEarlierThrottle reports whether a run without a throttle leaves a move's earlier throttle in place.
+func (k *MoveLogDir) keepsEarlierThrottle(m *dirMove) bool {
+	switch {
+	case m.Unrelated: // The move is outside -target.
+		return true
+	case k.job.ThrottleGiven: // The user has turned the throttle off with -throttle.
+		return false
+	case isLeftByPause(k.session, k.job, temporary.LogDirRateKey(m.replica.Broker)):
+		return false
+	}
+	return true
 }
 
 // wantRates asks for the rates of a run that has a throttle. The rate at which producers write to the moving replicas
 // is added to the throttle, because the copy must keep up with it.
+//
+// The rate of a move that an earlier run has started depends on -target:
+//
+//   - Inside -target, the move gets this run's rate. The earlier rate can cap it at first (see Rates.Inherit).
+//   - Outside -target, the move keeps its rate, unless other moves need the same throttle (see keepEarlierRates).
 func (k *MoveLogDir) wantRates(wanted temporary.Wanted) {
 	writeRates := map[state.BrokerID]int64{}
 	hasMoveToStart := map[state.BrokerID]bool{}
-	uses := rateUses{}
-	for _, m := range k.moves {
+	for _, m := range lists.Filter(k.moves, k.needsRateNow) {
 		id := m.replica.Broker
-		key := temporary.LogDirRateKey(id)
-		willStart := m.Status == step.Pending && m.WillRun(k.session.Stopping)
-		if willStart {
-			// This move has to wait for the broker's running moves. So they get this run's rate, even if an earlier
-			// run has started them.
-			uses.addOwn(key)
-		}
-		isAboutToStart := willStart && k.brokers[id].needsThrottle
-		if isAboutToStart {
+		writeRates[id] += m.writeRate
+		if m.Status == step.Pending {
 			hasMoveToStart[id] = true
 		}
-		runsUnpaused := k.isOwnInFlight(m) && k.session.Pause == nil
-		if isAboutToStart || runsUnpaused {
-			writeRates[id] += m.writeRate
-			keepsEarlierRate := m.Unrelated // The move is outside -target.
-			uses.add(key, keepsEarlierRate)
-		}
 	}
+	uses := k.rateUses()
 	for key, bytesPerSecond := range k.rates().LogDirThrottles(k.session.View.At, writeRates) {
 		id, _ := key.Broker()
 		b := k.brokers[id]
 		newRate := strconv.FormatInt(bytesPerSecond, 10)
 		// A rate that changed in every round would never be confirmed, and the next move would never start.
-		// So only a cut replaces a rate that the broker has yet to confirm.
-		awaitsConfirmation := hasMoveToStart[id] && k.throttles().isUnconfirmed(key, b.rate, id)
+		// So the rate changes only if no move waits for its confirmation, or if the change is a cut.
+		awaitsConfirmation := hasMoveToStart[id] && k.throttles().isRateUnconfirmed(key, b.rate, id)
 		if !awaitsConfirmation || isCut(b.rate, newRate) {
 			b.rate = newRate
 		}
 		wanted[key] = temporary.Want{Value: b.rate, Steered: k.throttles().isSteered(b.rate)}
 	}
 	k.throttles().keepEarlierRates(wanted, uses)
+}
+
+// willStart reports whether a move is pending, and is expected to start in this run.
+func (k *MoveLogDir) willStart(m *dirMove) bool {
+	return m.Status == step.Pending && m.WillRun(k.session.Stopping)
+}
+
+// needsRateNow reports whether a move is about to start, or is running outside a pause.
+func (k *MoveLogDir) needsRateNow(m *dirMove) bool {
+	isAboutToStart := k.willStart(m) && k.brokers[m.replica.Broker].needsThrottle
+	runsUnpaused := k.isOwnInFlight(m) && k.session.Pause == nil
+	return isAboutToStart || runsUnpaused
+}
+
+// rateUses returns, for each broker's throttle, whether its moves need this run's rate, an earlier rate, or both.
+func (k *MoveLogDir) rateUses() rateUses {
+	uses := rateUses{}
+	for _, m := range k.moves {
+		key := temporary.LogDirRateKey(m.replica.Broker)
+		if k.willStart(m) {
+			uses.addOwn(key) // A pending move counts too. Otherwise it would queue behind moves at the earlier rate.
+		}
+		if k.needsRateNow(m) {
+			keepsEarlierRate := m.Unrelated // The move is outside -target.
+			uses.add(key, keepsEarlierRate)
+		}
+	}
+	return uses
 }

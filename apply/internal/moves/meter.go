@@ -1,19 +1,14 @@
 package moves
 
 import (
-	"fmt"
 	"maps"
 	"slices"
 	"time"
 
-	"ballast/apply/event"
 	"ballast/apply/internal/disks"
 	"ballast/apply/internal/session"
 	"ballast/apply/internal/step"
-	"ballast/apply/temporary"
 	"ballast/internal/lists"
-	"ballast/internal/phrase"
-	"ballast/planner/plans"
 	"ballast/planner/schedule"
 	"ballast/state"
 )
@@ -57,17 +52,20 @@ type copyProgress struct {
 	remaining schedule.Move
 	// copies counts all copies, also those that are in sync.
 	copies int
-	// hasFreshSize means that the leader was asked for the partition's size in the last regular reading, or since then.
+	// hasFreshSize means that the partition's size was included the last time that measure asked the leaders, or that
+	// measureBeforeStart has asked for it since.
 	hasFreshSize bool
 	// outline is the partition's outline at the time when remaining was computed.
 	outline outline
-	// arrived is the number of bytes that all copies have received together.
+	// arrived is the number of bytes that all copies have received together. A copy that is in sync counts as
+	// its full size plus one byte.
 	arrived int64
 	// onDisk has the size in bytes of the copy on each receiver.
 	onDisk map[state.BrokerID]int64
 	// joined lists the receivers that were seen in sync at least once.
 	joined []state.BrokerID
 	// advanced is when bytes last arrived or a replica joined the ISR. It is zero before the move starts.
+	// For a new move, checkStall sets it to a time slowStart in the future.
 	advanced time.Time
 
 	// counted has the bytes of each copy that are already included in meter.received and meter.sent.
@@ -78,18 +76,11 @@ type copyProgress struct {
 	// copyFrom is the offset at which the copies start. See state.Offsets.CopyFrom. It no longer changes
 	// once the move has started.
 	copyFrom int64
-	// untiered is the size of each copy. It is known only if the copies skip records that are in tiered
-	// storage.
+	// untiered is the size of the leader's log from copyFrom on, which is all that a copy must receive. It is known
+	// only if the copies skip earlier records, which are in tiered storage.
 	untiered state.Size
 
-	// backlog is the number of bytes left to copy, sampled once per backlogWindow.
-	backlog sample
-	// behindSince is when the backlog stopped shrinking. It is zero while the backlog shrinks.
-	behindSince time.Time
-	// backlogToBeat is the backlog at behindSince. The move counts as falling behind until its backlog is smaller.
-	backlogToBeat int64
-	// warned is true once the run has warned that the move falls behind.
-	warned bool
+	backlogWatch
 	writeMeter
 }
 
@@ -136,12 +127,6 @@ const (
 	// rateWindow is the period over which the reported rate is averaged, because a throttle lets bytes
 	// through in bursts.
 	rateWindow = 15 * time.Second
-	// slowStart is the extra time that a new move gets before it can count as stalled. After a large
-	// request, Kafka can take this long to start copying.
-	slowStart = 20 * time.Second
-	// backlogWindow is the period within which a move's backlog must shrink. Otherwise the move counts as
-	// falling behind.
-	backlogWindow = 40 * time.Second
 	// trafficWindow is the period over which the write rate of producers is measured.
 	trafficWindow = 15 * time.Second
 )
@@ -186,15 +171,15 @@ func (m *meter) indices(brokers []state.BrokerID) (out []int32) {
 	return out
 }
 
-// measure reads the log dirs if a reading is due, and reports whether it did. If the argument often is
-// true, a reading is due every second on a small cluster.
+// measure reads the log dirs if a reading is due, and reports whether it did. With everySecond, a reading
+// is due every second on a small cluster.
 //
 // The receivers report how far the copies have come, and the leaders report the sizes of the partitions. Those sizes
 // change slowly, so on a large cluster only some readings ask the leaders.
-func (m *meter) measure(often bool) bool {
+func (m *meter) measure(everySecond bool) bool {
 	now := m.session.Clock.Now()
 	minInterval := time.Second
-	if !often {
+	if !everySecond {
 		// The time between two readings grows with the age of the run, up to sizesEvery.
 		grown := min(m.session.Elapsed()/5, sizesEvery)
 		minInterval = max(minInterval, grown)
@@ -255,9 +240,10 @@ const pendingPerReading = 300
 
 // pendingToMeasure returns the pending moves whose sizes to read from the leaders: the next to start, all of unknown
 // size, and a rotating sample of the rest. So a reading costs about the same for a plan of any size.
+// It also clears hasFreshSize of all pending moves that copy data.
 func (m *meter) pendingToMeasure() (due []*move) {
 	pending := m.queue.where(func(mv *move) bool { return mv.Status == step.Pending && len(mv.receivers) > 0 })
-	m.sampleStart += pendingPerReading
+	m.sampleStart += pendingPerReading // Each call samples the next group of moves.
 	if m.sampleStart >= len(pending) {
 		m.sampleStart = pendingPerReading // Start over, right after the moves that every reading includes.
 	}
@@ -291,61 +277,12 @@ func (m *meter) measureBeforeStart(moves []*move) {
 	m.updateMoves(stale)
 }
 
-// copied brings m.received and m.sent up to the last reading, and returns them by throttle. Received bytes are under
-// the key of the follower throttle, and sent bytes under that of the leader throttle. If the receiver of a copy has not
-// answered, both the receiver and the partition's leader get unknownBytes.
-func (m *meter) copied() map[temporary.Key]int64 {
-	var unknown []state.BrokerID
-	for _, mv := range m.queue.front {
-		if mv.Status == step.Pending || mv.isFullyCounted {
-			continue
-		}
-		m.countNewBytes(mv)
-		for _, id := range mv.receivers {
-			if mv.Status == step.Submitted && m.isUnresponsive(id) {
-				unknown = state.Union(unknown, id, m.session.View.Leader(mv.Partition()))
-			}
-		}
-	}
-	bytes := map[temporary.Key]int64{}
-	for _, id := range m.brokers {
-		received, sent := m.received[id], m.sent[id]
-		if slices.Contains(unknown, id) {
-			received, sent = unknownBytes, unknownBytes
-		}
-		bytes[temporary.BrokerKey(id, state.FollowerRate)] = received
-		bytes[temporary.BrokerKey(id, state.LeaderRate)] = sent
-	}
-	return bytes
-}
-
-// countNewBytes adds to m.received and m.sent what a move has copied since the last call.
-func (m *meter) countNewBytes(mv *move) {
-	if mv.counted == nil {
-		mv.counted = map[state.BrokerID]int64{}
-	}
-	for _, id := range mv.receivers {
-		bytes := mv.onDisk[id]
-		if mv.Status == step.Succeeded {
-			bytes = max(bytes, mv.remaining.Bytes) // The copy may have finished after the last reading.
-		}
-		if added := bytes - mv.counted[id]; added > 0 && mv.remaining.Source != schedule.None {
-			m.received[id] += added
-			m.sent[m.brokers[mv.remaining.Source]] += added
-		}
-		mv.counted[id] = bytes
-	}
-	if mv.Finished() {
-		mv.isFullyCounted = true
-		mv.counted, mv.onDisk = nil, nil
-	}
-}
-
 // readLogDirs sends the queries, except to brokers that are down or unresponsive. It reports whether it sent any.
 func (m *meter) readLogDirs(ask sizeQueries) bool {
 	maps.DeleteFunc(ask, func(id state.BrokerID, _ []state.TopicPartition) bool {
 		askAgainAt := m.unresponsive[id]
-		return !m.session.View.Alive[id] || m.measured.Before(askAgainAt)
+		isStillSkipped := m.measured.Before(askAgainAt) // m.measured is the start of the latest call of measure that was due.
+		return !m.session.View.Alive[id] || isStillSkipped
 	})
 	if len(ask) == 0 {
 		return false
@@ -371,7 +308,8 @@ func (m *meter) readLogDirs(ask sizeQueries) bool {
 func (m *meter) isUnresponsive(id state.BrokerID) bool { return !m.unresponsive[id].IsZero() }
 
 // measureTraffic reads the offsets of the partitions of the given moves, to measure how fast
-// producers write to them. It uses the same method as the flag -traffic.
+// producers write to them. It uses the same method as the flag -traffic. The offsets also show how much of a log
+// the copies skip because of tiered storage.
 func (m *meter) measureTraffic(moves []*move, now time.Time) {
 	due := lists.Filter(moves, func(mv *move) bool {
 		leader := m.session.View.Leader(mv.Partition())
@@ -402,15 +340,22 @@ func (m *meter) measureTraffic(moves []*move, now time.Time) {
 			continue
 		}
 		log := state.LogReading{At: now, Offsets: o, Size: state.KnownSize(size)}
-		if !mv.duringCopy {
-			mv.copyFrom = o.CopyFrom
-		}
-		skipsRecords := mv.copyFrom > o.Earliest
-		mv.untiered = state.Size{Bytes: size - log.BytesBefore(mv.copyFrom), Known: skipsRecords}
+		mv.updateUntiered(log) // This must come first, because addReading changes wasCopying.
 		isCopying := mv.Status == step.Submitted
 		mv.addReading(log, isCopying)
 		m.disks.WriteRates[mv.Partition()] = mv.writeRate
 	}
+}
+
+// updateUntiered updates copyFrom and untiered from a new reading of the leader's log.
+func (c *copyProgress) updateUntiered(log state.LogReading) {
+	wasAlreadyCopying := c.wasCopying // A running copy keeps the offset at which it started.
+	if !wasAlreadyCopying {
+		c.copyFrom = log.Offsets.CopyFrom
+	}
+	skipsRecords := c.copyFrom > log.Offsets.Earliest
+	skippedBytes := log.BytesBefore(c.copyFrom)
+	c.untiered = state.Size{Bytes: log.Size.Bytes - skippedBytes, Known: skipsRecords}
 }
 
 // updateMoves recomputes what the given moves have to copy, and sorts the queue again.
@@ -513,7 +458,8 @@ func (m *meter) updateCopies(mv *move, p *state.Partition) {
 		mv.onDisk[id] = copied
 		if inSync {
 			mv.joined = state.Union(mv.joined, id)
-			mv.arrived += mv.bytesPerCopy() + 1 // The extra byte makes joining the ISR count as progress.
+			// With the extra byte, the backlog in noteBacklog shrinks when a copy that has all bytes joins the ISR.
+			mv.arrived += mv.bytesPerCopy() + 1
 		} else {
 			mv.arrived += copied
 		}
@@ -530,114 +476,4 @@ func (c *copyProgress) hasAdvanced(id state.BrokerID, copied int64, inSync bool,
 	// A copy that has finished keeps growing with every new record, and stale metadata can show it as out
 	// of sync. Its growth counts as progress only if it has really fallen behind again.
 	return hasGrown && !inSync && copied < previousSize
-}
-
-const stallGate = "stall"
-
-// stalled reports whether a move in flight makes no progress.
-func (m *move) stalled() bool { return m.Blocker != nil && m.Blocker.Gate == stallGate }
-
-// stall returns a blocker if a move in progress is not expected to finish, and otherwise nil. That is the
-// case if it has not advanced for stall_timeout, or has been falling behind its producers for at least
-// twice as long. The run does not wait for such a move.
-func (m *meter) stall(mv *move, p *state.Partition) *event.Blocker {
-	now := m.session.View.At
-	// Rounds take longer on a large cluster, so the timeout and the backlog window each span at least a few rounds.
-	timeout := max(m.job.Limits.StallTimeout.Duration(), m.session.Poll.Rounds(4))
-	if mv.advanced.IsZero() {
-		mv.advanced = now.Add(slowStart) // The move is new, so its timeout begins only after slowStart.
-	}
-	mv.noteBacklog(now, max(backlogWindow, m.session.Poll.Rounds(16)))
-	standsStill := now.Sub(mv.advanced) >= timeout
-	catchUpTimeout := 2 * max(timeout, 4*trafficWindow)
-	neverCatchesUp := mv.fallsBehind() && now.Sub(mv.behindSince) >= catchUpTimeout
-	hasStalled := standsStill || neverCatchesUp
-	isCheckOff := m.job.Limits.StallTimeout == 0
-	if isCheckOff || !hasStalled {
-		return nil
-	}
-	return m.explainStall(mv, p, standsStill).LastingIf(true)
-}
-
-// explainStall returns a blocker with the most likely cause of a stall. If standsStill is false, the move advances,
-// but no faster than its producers write.
-func (m *meter) explainStall(mv *move, p *state.Partition, standsStill bool) *event.Blocker {
-	const advice = "Check the logs of its brokers. " +
-		"If producers write more than the brokers can copy, move it at a quieter time."
-	blocker := event.PartitionBlocker(stallGate, mv.Partition(), event.NoBroker, advice,
-		"its copy does not catch up with the leader")
-	added := state.Without(p.Adding, p.Removing)
-	silent := lists.Filter(added, m.isUnresponsive)
-	cannotStart := lists.Filter(added, func(id state.BrokerID) bool {
-		initial := m.job.Initial.Partition(mv.Partition())
-		hasLocalRecords := m.sizes[mv.Partition()] != 0
-		if initial == nil || hasLocalRecords {
-			return false
-		}
-		return m.job.Initial.Topic(mv.Topic).CannotStartCopy(initial, m.job.Initial.Broker(id))
-	})
-	down := state.Without(added, m.session.View.Live(added))
-	switch {
-	case len(down) > 0:
-		blocker = event.ClusterBlocker(stallGate, down[0], "Start it.",
-			"broker %d is down, but should get replicas", down[0]).With(plans.ReplaceBroker(down[0]))
-	case p.Leader == state.NoLeader:
-		blocker = event.PartitionBlocker(stallGate, mv.Partition(), event.NoBroker, "Start a broker that has its data.",
-			"it has no leader to copy from")
-	case len(silent) > 0:
-		blocker = event.ClusterBlocker(stallGate, silent[0], "Check that it answers, or raise stall_timeout.",
-			"broker %d does not report the progress of its copies", silent[0])
-	case len(cannotStart) > 0:
-		id := cannotStart[0]
-		blocker = event.PartitionBlocker(stallGate, mv.Partition(), id, state.StartCopyAdvice(id),
-			"all of its records are in tiered storage, and broker %d waits for a local one", id)
-	case standsStill:
-		blocker.Why = fmt.Sprintf("its copy has made no progress for %s", phrase.Round(m.session.View.At.Sub(mv.advanced)))
-	}
-	return blocker
-}
-
-// noteBacklog samples the bytes that are left to copy, at the given interval, and updates behindSince.
-// This detects a copy that grows, but no faster than its leader.
-func (c *copyProgress) noteBacklog(now time.Time, every time.Duration) {
-	if now.Sub(c.backlog.at) < every {
-		return
-	}
-	previous := c.backlog
-	backlog := c.total() - c.arrived
-	isFirstSample := previous.at.IsZero()
-	hasRecovered := c.fallsBehind() && backlog < c.backlogToBeat
-	stopsShrinking := !c.fallsBehind() && backlog >= previous.bytes
-	switch {
-	case isFirstSample, backlog <= 0, hasRecovered:
-		c.behindSince = time.Time{}
-	case stopsShrinking:
-		c.behindSince = previous.at
-		c.backlogToBeat = previous.bytes
-	}
-	c.backlog = sample{now, backlog}
-}
-
-// fallsBehind reports whether the copies of a move are not getting closer to their leader.
-func (c *copyProgress) fallsBehind() bool { return !c.behindSince.IsZero() }
-
-// warnOfBacklogs warns of the moves that fall behind their producers, once per move.
-func (m *meter) warnOfBacklogs() {
-	behind := lists.Filter(m.queue.front, func(mv *move) bool {
-		trailsProducers := mv.fallsBehind() && mv.writeRate > 0
-		return mv.Status == step.Submitted && trailsProducers && !mv.warned
-	})
-	if len(behind) == 0 {
-		return
-	}
-	var backlog, writeRate int64
-	for _, mv := range behind {
-		mv.warned = true
-		backlog += mv.backlog.bytes
-		writeRate += mv.writeRate
-	}
-	partitions := lists.Map(behind, func(mv *move) state.TopicPartition { return mv.Partition() })
-	m.session.Warn("Copies are not catching up: %s (%s behind, while producers add %s/s). "+
-		"Check the network and the disks of their brokers",
-		phrase.List("%s", partitions), phrase.Bytes(backlog), phrase.Bytes(writeRate))
 }

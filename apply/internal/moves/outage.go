@@ -25,6 +25,7 @@ func (k *Reassign) findOutage() (partitions []state.TopicPartition) {
 		if m.isReplacedOrUnrelated() || !restoresWrites(k.session, k.job, *m.Move) {
 			continue
 		}
+		// The move adds online replicas, but the partition may still have fewer than its min ISR.
 		online := view.Online(view.Partition(m.Partition()), m.Move.After)
 		expectedAfterMove := &state.Partition{Replicas: m.Move.After, ISR: online}
 		if view.Writable(expectedAfterMove, minISRDuringMoves(k.job, m.Topic)) {

@@ -37,14 +37,14 @@ type pacer struct {
 	writeDelay *throttle.Report
 	// latestDelay is the last measured write delay of the slowest broker in seconds, or nil if it is unknown.
 	latestDelay *float64
-	// measured is when the last measurement succeeded, or was skipped because nothing was copying.
-	measured time.Time
+	// measuredAt is when the last measurement succeeded, or was skipped because nothing was copying.
+	measuredAt time.Time
 	// warnedOfFailures is true if the run has warned that the measurements are failing.
 	warnedOfFailures bool
 	// atLowest lists the brokers that the run has warned of, because they stay at the lowest rate.
 	atLowest []state.BrokerID
-	// recorded is when the pace was last written to the journal.
-	recorded time.Time
+	// recordedAt is when the pace was last written to the journal.
+	recordedAt time.Time
 }
 
 const (
@@ -57,8 +57,7 @@ const (
 )
 
 // measure is called in every round. The first call measures the write delay before the copies, as a
-// baseline. Later calls measure it again and adjust the rates. A run that only watches the moves of an
-// earlier run does neither.
+// baseline. Later calls measure it again and adjust the rates. Without a baseline, they do nothing.
 func (p *pacer) measure() {
 	rates := p.throttles.rates
 	if rates == nil || p.job.Limits.MaxWriteDelay == 0 {
@@ -71,11 +70,13 @@ func (p *pacer) measure() {
 	if p.monitor == nil {
 		return
 	}
-	if p.monitor.Due() && p.session.Clock.Now().Sub(p.measured) >= p.session.Poll.Interval {
+	if p.monitor.Due() && p.session.Clock.Now().Sub(p.measuredAt) >= p.session.Poll.Interval {
 		p.steer(rates)
 	}
 }
 
+// measureBaseline measures the write delay of the brokers that will copy for this run's plan. If it succeeds, it sets
+// p.monitor. The moves of earlier runs are not in the plan, so a run that only watches them gets no baseline.
 func (p *pacer) measureBaseline(rates *throttle.Rates) {
 	willCopy := func(t *step.Task) bool {
 		// During a pause, only repairs copy.
@@ -105,7 +106,7 @@ func (p *pacer) measureBaseline(rates *throttle.Rates) {
 			"ballast cannot measure the write delay: %v", err)
 	default:
 		p.monitor = monitor
-		p.measured = p.session.Clock.Now()
+		p.measuredAt = p.session.Clock.Now()
 		if monitor.SeesProducers() {
 			rates.StartSlowly()
 		}
@@ -122,14 +123,14 @@ func (p *pacer) steer(rates *throttle.Rates) {
 	copying := p.brokersOf(lists.Filter(p.queue.front, usesRates), lists.Filter(p.dirMoves, isRunning))
 	if len(copying) == 0 {
 		p.atLowest = nil
-		p.measured = p.session.Clock.Now()
+		p.measuredAt = p.session.Clock.Now()
 		return
 	}
 	readings, err := p.monitor.Measure(p.session.ReadCtx, p.session.View.Snapshot, copying)
 	now := p.session.Clock.Now()
 	if err != nil {
 		p.latestDelay = nil
-		keepsFailing := now.Sub(p.measured) >= unmeasuredAfter
+		keepsFailing := now.Sub(p.measuredAt) >= unmeasuredAfter
 		if keepsFailing && !p.warnedOfFailures && p.session.StopReason() == nil {
 			p.warnedOfFailures = true
 			p.session.Warn("The rates do not change while the write delay cannot be measured: %v", err)
@@ -137,34 +138,39 @@ func (p *pacer) steer(rates *throttle.Rates) {
 		return
 	}
 	rates.Steer(now, readings)
-	p.report(readings, now.Sub(p.measured))
+	p.addToReport(readings, now.Sub(p.measuredAt))
 	p.warnOfLowestRate(rates, now)
-	p.measured = now
+	p.measuredAt = now
 	p.warnedOfFailures = false
 }
 
 // warnOfLowestRate warns of the brokers that have been at the lowest rate for lowestRateFor. It warns of a
 // broker again only after its rate has recovered in between.
 func (p *pacer) warnOfLowestRate(rates *throttle.Rates, now time.Time) {
-	const format = "Broker %d has copied at the lowest rate for a minute, because its write delay has reached %d ms. " +
-		"Copies slow down as it nears %d ms: the %d ms from before the copies, plus max_write_delay (now %s). " +
-		"Check its load, network and disks. To copy faster anyway, raise max_write_delay for the next run"
-	allowed := p.job.Limits.MaxWriteDelay.Duration()
+	const advice = "Check its load, network and disks. To copy faster anyway, raise max_write_delay for the next run"
+	maxWriteDelay := p.job.Limits.MaxWriteDelay.Duration()
 	brokers := rates.AtLowestRate(now, lowestRateFor)
 	for _, id := range state.Without(brokers, p.atLowest) {
 		r := rates.WorstReading(id)
+		problem := fmt.Sprintf(
+			"Broker %d has copied at the lowest rate for a minute, because its write delay has reached %d ms. ",
+			id, r.Delay.Milliseconds())
+		// The limit of the write delay is the baseline plus max_write_delay.
+		limit := fmt.Sprintf(
+			"Copies slow down as it nears %d ms: the %d ms from before the copies, plus max_write_delay (now %s). ",
+			r.Limit.Milliseconds(), r.Before.Milliseconds(), maxWriteDelay)
 		p.session.Emit(event.Event{
 			Kind:    event.Warning,
 			Brokers: []state.BrokerID{id},
-			Message: fmt.Sprintf(format, id, r.Delay.Milliseconds(), r.Limit.Milliseconds(), r.Before.Milliseconds(), allowed),
+			Message: problem + limit + advice,
 		})
 	}
 	p.atLowest = brokers
 }
 
-// report adds readings to the write delay in the run's result. The argument lasted is the time since the
+// addToReport adds readings to the write delay in the run's result. The argument lasted is the time since the
 // previous readings. Readings without any producers are left out.
-func (p *pacer) report(readings map[state.BrokerID]delay.Reading, lasted time.Duration) {
+func (p *pacer) addToReport(readings map[state.BrokerID]delay.Reading, lasted time.Duration) {
 	p.latestDelay = nil
 	if len(readings) == 0 || !p.monitor.SeesProducers() {
 		return
@@ -196,13 +202,14 @@ func (p *pacer) brokersOf(moves []*move, dirMoves []*dirMove) (brokers []state.B
 // pace returns what currently limits the speed of the run. The caller fills in the field Rate.
 func (p *pacer) pace() throttle.Pace {
 	pace := throttle.Pace{WriteDelay: p.latestDelay, AtLowestRate: p.atLowest}
-	var blocker *event.Blocker
+	var firstBlocker *event.Blocker
 	anyReady := false
 	for _, m := range p.queue.front {
 		if m.Status == step.Pending {
-			blocker = cmp.Or(blocker, m.Blocker)
-			awaitsGate, awaitsTask := m.Blocker != nil, m.Blocked()
-			if !awaitsGate && !awaitsTask {
+			firstBlocker = cmp.Or(firstBlocker, m.Blocker)
+			awaitsGate := m.Blocker != nil
+			awaitsOtherTask := m.Blocked()
+			if !awaitsGate && !awaitsOtherTask {
 				anyReady = true
 			}
 		}
@@ -216,10 +223,10 @@ func (p *pacer) pace() throttle.Pace {
 	if p.throttles.rates != nil {
 		pace.LimitedBy, pace.Slowed = p.throttles.rates.Limit(p.session.Clock.Now())
 	}
-	waitsAtGate := blocker != nil && !anyReady
+	waitsAtGate := firstBlocker != nil && !anyReady
 	if waitsAtGate && pace.LimitedBy != throttle.ByProducers {
 		pace.LimitedBy = throttle.ByGate
-		pace.Gate = blocker.Gate
+		pace.Gate = firstBlocker.Gate
 	}
 	return pace
 }
@@ -240,8 +247,8 @@ func (p *pacer) neededBrokers() (brokers []state.BrokerID) {
 	return brokers
 }
 
-// neededBrokers returns the receivers and the sender of a move's unfinished copies. If the partition has no leader,
-// it returns all brokers that had a replica before the move, in place of the sender.
+// neededBrokers returns the brokers that a move's unfinished copies need: their receivers, and the partition's leader.
+// If there is no leader, all sources of the move count as needed.
 func (m *move) neededBrokers(p *state.Partition) []state.BrokerID {
 	if p == nil {
 		return nil
@@ -258,16 +265,16 @@ func (m *move) neededBrokers(p *state.Partition) []state.BrokerID {
 
 // recordPace writes the pace to the journal once per paceEvery, as long as the run waits for moves.
 func (p *pacer) recordPace(pace throttle.Pace) error {
-	if p.recorded.IsZero() { // The first call only starts the interval.
-		p.recorded = p.session.View.At
+	if p.recordedAt.IsZero() { // The first call only starts the interval.
+		p.recordedAt = p.session.View.At
 	}
 	anyLeft := len(p.queue.back) > 0 || // The moves in the back of the queue have not started.
 		slices.ContainsFunc(p.queue.front, (*move).Active) ||
 		slices.ContainsFunc(p.dirMoves, (*dirMove).Active)
-	if p.session.View.At.Sub(p.recorded) < paceEvery || !anyLeft {
+	if p.session.View.At.Sub(p.recordedAt) < paceEvery || !anyLeft {
 		return nil
 	}
-	p.recorded = p.session.View.At
+	p.recordedAt = p.session.View.At
 	return p.session.Record(journal.Record{Kind: journal.KindPace, Pace: &pace})
 }
 

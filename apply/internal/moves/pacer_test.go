@@ -157,13 +157,13 @@ func TestThePaceHasTheDelayOfTheSlowestBrokerWithProducers(t *testing.T) {
 	readings := map[state.BrokerID]delay.Reading{1: {Delay: time.Second}, 2: {Delay: 3 * time.Second}, 3: {}}
 	// The repetition covers different iteration orders of the map.
 	for range 20 {
-		f.pacer.report(readings, time.Second)
+		f.pacer.addToReport(readings, time.Second)
 		Expect(t, "the slowest", *f.pacer.pace().WriteDelay, 3)
 	}
-	f.pacer.report(nil, time.Second)
+	f.pacer.addToReport(nil, time.Second)
 	Expect(t, "without readings", f.pacer.pace().WriteDelay, nil)
 	f.Advance(time.Hour)
-	f.pacer.report(readings, time.Second)
+	f.pacer.addToReport(readings, time.Second)
 	Expect(t, "without producers", f.pacer.pace().WriteDelay, nil)
 }
 

@@ -15,6 +15,8 @@ import (
 
 // This file decides which tasks a pause holds back: copies and balancing. The repair of a partition that refuses writes
 // is exempt. A run does not wait for the tasks that are held back, so it soon releases the lock.
+//
+// A pause does not stop a copy that is already running. It slows that copy with a throttle (see slowForPause).
 
 func pauseBlocker(s *session.Session) *event.Blocker {
 	return event.ClusterBlocker(event.PauseGate, event.NoBroker, "", "copies and balancing are %s", s.Pause).
@@ -38,7 +40,7 @@ func GateWithPause(
 	}
 	// If the task waits for a move that the pause slows, then it really waits for the end of the pause.
 	awaited := state.TopicPartition{Topic: blocker.Topic, Partition: blocker.Partition}
-	if isSlowed(s, job, awaited) {
+	if pauseSlows(s, job, awaited) {
 		return pauseBlocker(s)
 	}
 	return blocker
@@ -50,7 +52,7 @@ func SlowedByPause(s *session.Session, job *step.Job, t *step.Task) *event.Block
 	if s.Pause == nil || !isCopier {
 		return nil
 	}
-	if t.DirMove != nil || isSlowed(s, job, t.Partition()) {
+	if t.DirMove != nil || pauseSlows(s, job, t.Partition()) {
 		return pauseBlocker(s)
 	}
 	return nil
@@ -95,30 +97,29 @@ func minISRDuringMoves(job *step.Job, name string) int {
 	return job.Changes[name].MinISRDuringMoves(inEffectAtStart)
 }
 
-// balancesLeader reports whether the plan changes a partition's replica order or leader only for balance. A pause holds
-// balancing back, because balancing could give leaders to a broker that was demoted from another git checkout.
+// balancesLeader reports whether the plan changes a partition's replica order or leader only for balance.
+//
+// A pause holds balancing back, because this run's configuration may be out of date. For example, an operator demotes
+// broker 1 from another git checkout. Balancing in this run would then give the leaders back to broker 1.
 func balancesLeader(job *step.Job, tp state.TopicPartition) bool {
 	a := job.Assignment(tp)
-	keepsBrokers := a.After != nil && state.SameSet(a.Before, a.After)
-	isCausedByBrokerBlock := slices.ContainsFunc(a.Causes, plans.Address.IsBroker)
-	switch {
-	case a.EndsDemotion():
+	if a.EndsDemotion() {
 		return true // Giving leaders back to a broker is balancing.
-	case !keepsBrokers:
-		return false // The partition changes its brokers, and not only their order.
-	case isCausedByBrokerBlock:
-		return false // A broker's declaration asks for the change, as in a demotion.
-	case slices.Contains(a.Causes, plans.BalanceAddress):
-		return true
 	}
-	// Any other reorder is balancing, unless a merged commit or pinned replicas ask for it.
+	keepsBrokers := a.After != nil && state.SameSet(a.Before, a.After)
+	isCausedByBrokerBlock := slices.ContainsFunc(a.Causes, plans.Address.IsBroker) // A demotion is an example.
+	if !keepsBrokers || isCausedByBrokerBlock {
+		return false
+	}
+	isCausedByBalanceBlock := slices.Contains(a.Causes, plans.BalanceAddress)
+	// A reorder with no such cause is balancing too, unless a merged commit or pinned replicas ask for it.
 	appliesOnlyMergedChanges := job.Plan.Scope.ByKeys
 	isAskedFor := appliesOnlyMergedChanges || slices.Contains(a.Reasons, plans.ReasonPin)
-	return !isAskedFor
+	return isCausedByBalanceBlock || !isAskedFor
 }
 
-// isSlowed reports whether ballast is copying a partition, and the pause applies to that copy.
-func isSlowed(s *session.Session, job *step.Job, tp state.TopicPartition) bool {
+// pauseSlows reports whether ballast is copying a partition, and the pause applies to that copy.
+func pauseSlows(s *session.Session, job *step.Job, tp state.TopicPartition) bool {
 	return s.Pause != nil && len(ownReceivers(s, tp)) > 0 && !restoresWrites(s, job, s.RecordedMove(tp))
 }
 

@@ -47,8 +47,8 @@ type progressReporter struct {
 	interruptedAt time.Time
 }
 
-// report emits a progress event, at most once per second and only while moves run or finish. It computes
-// the rate itself, so pace.Rate need not be set.
+// report emits a progress event, at most once per second and only while moves run or finish. The event embeds
+// pace. The caller need not set pace.Rate, because report computes the rate.
 func (pr *progressReporter) report(s *session.Session, pace throttle.Pace) {
 	now := s.View.At
 	if pr.queue.len()+len(pr.dirMoves) == 0 || now.Sub(pr.countedAt) < time.Second {
@@ -67,12 +67,12 @@ func (pr *progressReporter) report(s *session.Session, pace throttle.Pace) {
 	pr.updateAdopted()
 	pr.countedAt = now
 	pr.rate = 0
-	p.Left = -1 // The time left is unknown until there is a rate.
-	p.Elapsed = s.Elapsed().Seconds()
 	if p.InFlight == 0 && p.MovesDone == pr.reportedDone {
 		return // No move is running, and none has finished since the last event.
 	}
 	pr.reportedDone = p.MovesDone
+	p.Elapsed = s.Elapsed().Seconds()
+	p.Left = -1 // The time left is unknown until there is a rate.
 	pr.addSample(sample{now, p.BytesDone})
 	if first := pr.samples[0]; now.After(first.at) && p.BytesDone > first.bytes {
 		p.Rate = float64(p.BytesDone-first.bytes) / now.Sub(first.at).Seconds()
@@ -95,16 +95,16 @@ func (pr *progressReporter) updateAdopted() {
 	})
 }
 
-// addSample adds a sample of the copied bytes, and drops the samples that are older than rateWindow.
+// addSample adds a sample of the copied bytes, and drops the samples that are not needed to span rateWindow.
 func (pr *progressReporter) addSample(latest sample) {
 	if pr.lastSampleIncomplete {
 		// Start over. An adopted move counts as 0 bytes until it is measured. If an earlier run has copied 50 GB,
 		// the jump from 0 to 50 GB would look like a huge rate.
 		pr.samples = nil
 	}
-	pr.lastSampleIncomplete = len(pr.adopted) > 0
 	pr.samples = append(pr.samples, latest)
-	// The oldest sample goes only if the others still span rateWindow.
+	pr.lastSampleIncomplete = len(pr.adopted) > 0
+	// Drop samples[0] as long as the rest, from samples[1] to latest, still spans rateWindow.
 	for len(pr.samples) > 2 && latest.at.Sub(pr.samples[1].at) >= rateWindow {
 		pr.samples = pr.samples[1:]
 	}

@@ -10,8 +10,8 @@ import (
 	"ballast/state"
 )
 
-// queue holds the moves of a run in the order in which they should start. The parts of Reassign read it, and only
-// its methods change it.
+// queue holds the moves of a run in the order in which they should start. Other types read the queue's
+// fields, but change them only through the queue's methods.
 //
 // Most rounds look only at the front, so that their cost does not depend on the size of the plan.
 type queue struct {
@@ -55,8 +55,10 @@ func (q *queue) sort() {
 	slices.SortStableFunc(q.front, func(a, b *move) int { return schedule.Compare(&a.remaining, &b.remaining) })
 }
 
-// setAside puts candidates into the back if they are unlikely to start soon. The candidates must be in the order in
-// which they should start. The chosen moves always stay in the front.
+// setAside puts moves into the back if they are unlikely to start soon.
+//
+//   - candidates has the moves that the window could choose from, in the order in which they should start.
+//   - chosen has the moves that the window has chosen to start. They always stay in the front.
 func (q *queue) setAside(candidates, chosen []*move) {
 	const (
 		keptFirst       = 3000 // This many of the first candidates stay in the front.

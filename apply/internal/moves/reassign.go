@@ -3,7 +3,6 @@ package moves
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"slices"
 
 	"github.com/dustin/go-humanize/english"
@@ -16,7 +15,6 @@ import (
 	"ballast/apply/internal/step"
 	"ballast/apply/journal"
 	"ballast/apply/temporary"
-	"ballast/config"
 	"ballast/internal/lists"
 	"ballast/internal/phrase"
 	"ballast/planner/plans"
@@ -49,7 +47,7 @@ type Reassign struct {
 	intoFailedDir map[*move]bool
 	// outage has the result of findOutage, until the run has reported that these partitions accept writes.
 	outage []state.TopicPartition
-	stuck  stuckMoves
+	stuck  blockedRepairs
 
 	meter     *meter
 	window    *window
@@ -97,8 +95,8 @@ type move struct {
 	// A partition can have two moves: one that an earlier run has started, and one from this run's plan. The planned
 	// move then points to the other as earlier, and that move points back as later. See takeover.go.
 	earlier, later *move
-	// replacement says how this move replaces the earlier move. It is set only while the earlier move runs.
-	replacement plans.Replacement
+	// takeover says how this move replaces the earlier move. It is set only while the earlier move runs.
+	takeover plans.Replacement
 	// cancelRefused says why the last try to cancel the earlier move has failed.
 	cancelRefused *event.Blocker
 }
@@ -144,9 +142,9 @@ func (k *Reassign) Tasks(steps []*plans.Step) []*step.Task {
 		m.stages = stages
 		planned[t.Partition()] = m
 	}
-	for _, recorded := range k.session.Recorded.SortedMoves() {
+	for _, entry := range k.session.Recorded.SortedMoves() {
 		// If a retarget got no answer, the journal has two possible targets. RecordedMove picks one by the live partition.
-		recorded = k.session.RecordedMove(recorded.Key())
+		recorded := k.session.RecordedMove(entry.Key())
 		later := planned[recorded.Key()]
 		if later != nil && isSameMove(later.Move, &recorded) {
 			continue // The planned task already stands for this move.
@@ -218,21 +216,24 @@ func (k *Reassign) isRunning(t *step.Task, p *state.Partition) bool {
 }
 
 // hasArrived reports whether a partition is on the replicas of a task. If the task only waits for one of ballast's
-// earlier moves, the replica order does not matter.
+// earlier moves, the replica order does not matter, because a demotion may have changed it.
 func (k *Reassign) hasArrived(t *step.Task, p *state.Partition) bool {
 	if p.IsOn(t.Move.After) {
 		return true
 	}
-	changesNothing := slices.Equal(t.Move.Before, t.Move.After)
-	isInPlan := t.Step != nil
-	onlyWaits := !isInPlan || (changesNothing && startedByBallast(k.session, t))
-	return onlyWaits && !p.InFlight() && state.SameSet(p.Replicas, t.Move.After)
+	isOfEarlierRun := t.Step == nil
+	waitsForOwnMove := isOfEarlierRun || (onlyWaitsForMove(t) && startedByBallast(k.session, t))
+	return waitsForOwnMove && !p.InFlight() && state.SameSet(p.Replicas, t.Move.After)
 }
+
+// onlyWaitsForMove reports whether a task only waits for a move that was in progress when the plan was made. The plan
+// writes such a task as a move whose Before equals its After.
+func onlyWaitsForMove(t *step.Task) bool { return slices.Equal(t.Move.Before, t.Move.After) }
 
 // Read measures the copies and the write delay, and rechecks the moves that the write guard has blocked.
 func (k *Reassign) Read([]*step.Task) error {
 	rates := k.throttles.rates
-	needsFrequentReadings := rates != nil && rates.Gated() // The write delay is limiting a rate.
+	needsFrequentReadings := rates != nil && rates.HoldsBackCopies() // The write delay is limiting a rate.
 	hasMeasured := k.meter.measure(needsFrequentReadings)
 	if hasMeasured && rates != nil {
 		rates.NoteCopied(k.meter.measured, k.meter.copied())
@@ -248,7 +249,7 @@ func (k *Reassign) Read([]*step.Task) error {
 func (k *Reassign) Check(t *step.Task) step.Observation {
 	m := k.byTask[t]
 	if k.queue.isInBack[m] {
-		// The loop checks a move in the back only in a round that checks all tasks. So bring the whole back to the front.
+		// Most rounds skip the moves that queue.setAside has set aside. This round checks m, so it checks them all.
 		k.queue.bringToFront()
 	}
 	p := k.session.View.Partition(t.Partition())
@@ -265,7 +266,7 @@ func (k *Reassign) Check(t *step.Task) step.Observation {
 			k.adopted = append(k.adopted, t)
 		}
 		k.completeRetarget(m, p)
-		return step.InProgress(k.meter.stall(m, p))
+		return step.InProgress(k.meter.checkStall(m, p))
 	case k.hasArrived(t, p):
 		k.completeRetarget(m, p)
 		behind := k.session.View.CatchingUp(p)
@@ -275,6 +276,15 @@ func (k *Reassign) Check(t *step.Task) step.Observation {
 				"its replica on broker %d is not in sync yet", behind[0]))
 		}
 		return step.Completed
+	}
+	return k.checkNotUnderway(m, p)
+}
+
+// checkNotUnderway is the part of Check for a move that is neither running nor complete. It decides whether the move
+// can still start, or conflicts with a change that somebody else has made.
+func (k *Reassign) checkNotUnderway(m *move, p *state.Partition) step.Observation {
+	t := m.Task
+	switch {
 	case p.InFlight() && t.Status == step.Submitted && !k.isEarlierRunning(m):
 		return step.Conflict("%s is moving it to %v", k.session.OtherStarter(), p.Target())
 	case p.InFlight(), p.IsOn(t.Move.Before), k.isAtStartOrInterim(t, p):
@@ -283,8 +293,9 @@ func (k *Reassign) Check(t *step.Task) step.Observation {
 		k.followEarlier(m, p)
 		return step.NotStarted
 	case t.Status == step.Submitted:
-		return step.NotStarted // A broker that is behind can show any earlier replicas.
-	case slices.Equal(t.Move.Before, t.Move.After): // The task only waits for a move to end.
+		// The replicas are unexpected. That is no conflict yet, since a broker that is behind can show any old replicas.
+		return step.NotStarted
+	case onlyWaitsForMove(t):
 		return step.Conflict("its move to %v was in progress when the plan was made, and was cancelled since", t.Move.After)
 	}
 	return step.Conflict("its replicas are now %v, but the plan changes them from %v to %v",
@@ -329,11 +340,12 @@ func (k *Reassign) reportAdopted() {
 	}
 }
 
-// splitByOutcome returns the journal's moves for the tasks that have ended. A move has arrived if it has completed a
-// task of this plan. Any other move counts as lost, even a successful move that is not in this plan.
+// splitByOutcome returns the journal's moves for the tasks that have ended. arrived has the moves that have completed a
+// task of this plan. lost has all others. "Lost" is the journal's word for them, and does not imply a failure: it
+// includes the successful moves of earlier plans.
 func (k *Reassign) splitByOutcome(ended []*step.Task) (arrived, lost []plans.Move) {
 	for _, t := range ended {
-		hasOwnRecord := startedByBallast(k.session, t) && !k.sharesRecord(k.byTask[t])
+		hasOwnRecord := startedByBallast(k.session, t) && !k.otherMoveHasRecord(k.byTask[t])
 		if !hasOwnRecord {
 			continue
 		}
@@ -361,10 +373,11 @@ func (k *Reassign) reportProgress() error {
 }
 
 // Gate returns the blocker of the first gate that is closed for a move, or nil. It also sets the move's Turn.
+// A move without a blocker can start only if its Turn is step.Next.
 func (k *Reassign) Gate(t *step.Task) *event.Blocker {
 	m := k.byTask[t]
 	m.Turn = step.Next
-	if m.replacement == plans.FinishFirst {
+	if m.takeover == plans.FinishFirst {
 		m.Turn = step.AwaitsMove
 		// While the earlier move advances, its Blocker is nil, and m waits without a timeout. If the earlier move is
 		// blocked, m is blocked for the same reason.
@@ -373,30 +386,35 @@ func (k *Reassign) Gate(t *step.Task) *event.Blocker {
 	if blocker := cmp.Or(k.stuckMoveGate(m), k.health.MoveGate(k.submitted(m))); blocker != nil {
 		return blocker
 	}
+	// All four gates run, even if one of them is closed.
 	return cmp.Or(k.replacementGate(m), k.writes.gate(m), k.throttles.gate(m), k.spaceGate(m))
 }
 
-// spaceGate closes if a broker lacks the space for a move. It stays open while moves in progress can still
-// change that broker's free space. Admit then holds the move back, without starting gate_timeout.
+// spaceGate closes if a broker lacks the space for a move, and no move in progress can change that.
+//
+// Any move that does not fit gets the Turn step.AwaitsSpace. So Admit holds it back even while the gate is open, and
+// gate_timeout does not start. spaceGate also takes the disk turn away from a postponed move that lacks space.
 func (k *Reassign) spaceGate(m *move) *event.Blocker {
-	_, fits, blocker := k.space.targets(m)
+	_, fits, blocker := k.space.targets(m) // If the space is only kept for other copies, there is no blocker.
 	m.SetTurnIf(!fits, step.AwaitsSpace)
 	if blocker != nil && m.Postponed {
 		// The run no longer waits for this move, so stop keeping space for it. Otherwise, later copies would wait
 		// for the move again after each batch.
 		m.diskTurn = 0
 	}
-	// A move with a disk turn can depend on moves to any broker. For example, it needs space on broker 1. A queued
-	// move will free that space, but must first wait for the running moves to broker 2.
-	hasDiskTurn := m.diskTurn > 0
-	awaitsItsTurn := hasDiskTurn && k.window.isAdvancing()
-	if blocker == nil {
+	if k.mayGetSpaceIndirectly(m) || blocker == nil || k.window.willChangeSpace(blocker.Broker) {
 		return nil
 	}
-	if awaitsItsTurn || k.window.willChangeSpace(blocker.Broker) {
-		return nil // The space is missing now, but the moves in progress can change that.
-	}
 	return blocker
+}
+
+// mayGetSpaceIndirectly reports whether m has a disk turn while moves are advancing on any broker. Those moves can
+// make room for m through a chain. For example:
+//  1. A running move to broker 2 ends.
+//  2. That lets a queued move from broker 1 to broker 2 start.
+//  3. That move frees the space that m needs on broker 1.
+func (k *Reassign) mayGetSpaceIndirectly(m *move) bool {
+	return m.diskTurn > 0 && k.window.willChangeAnySpace()
 }
 
 // Admit returns the moves that fit into the limits on concurrent moves, and whose temporary settings are
@@ -419,7 +437,7 @@ func (k *Reassign) Admit(ready []*step.Task) ([]*step.Task, error) {
 	if err != nil {
 		return nil, err
 	}
-	replacing := lists.Filter(chosen, func(m *move) bool { return m.replacement == plans.CancelFirst })
+	replacing := lists.Filter(chosen, func(m *move) bool { return m.takeover == plans.CancelFirst })
 	if len(replacing) > 0 {
 		// All chosen moves start in the next round, after the gates have seen the result of the cancel.
 		return nil, k.cancelEarlier(replacing)
@@ -465,7 +483,8 @@ func (k *Reassign) submitted(m *move) plans.Move {
 	out := *m.Move
 	out.Before = m.sources
 	p := k.session.View.Partition(m.Partition())
-	if isReorderedByDemotion := p.IsOn(k.job.Assignment(m.Partition()).Interim); isReorderedByDemotion {
+	orderAfterDemotion := k.job.Assignment(m.Partition()).Interim
+	if p.IsOn(orderAfterDemotion) {
 		out.Before = p.Replicas
 	}
 	return out
@@ -475,7 +494,7 @@ func (k *Reassign) Annotate(w *journal.Write, tasks []*step.Task) {
 	for _, t := range tasks {
 		m := k.byTask[t]
 		w.Moves = append(w.Moves, k.submitted(m))
-		if m.replacement == plans.Retarget {
+		if m.takeover == plans.Retarget {
 			w.Retargets = append(w.Retargets, k.retargetOf(m))
 		}
 	}
@@ -490,109 +509,20 @@ func (k *Reassign) Request(ctx context.Context, tasks []*step.Task) ([]error, er
 }
 
 func (k *Reassign) Temporary(wanted temporary.Wanted) {
-	k.throttles.temporary(wanted)
+	k.throttles.request(wanted)
 	k.writes.temporary(wanted, k.queue)
-}
-
-// CancelUnsafe cancels the moves that would fill a disk. If there are none, it cancels the moves that are
-// unable to finish. It reports whether it has tried to cancel any.
-func (k *Reassign) CancelUnsafe() (bool, error) {
-	reasons, err := k.space.findUnsafe(k.throttles.ceiling())
-	if err != nil {
-		return false, err
-	}
-	if len(reasons) == 0 {
-		return k.cancelUnableToFinish()
-	}
-	unsafe := lists.Filter(k.queue.front, func(m *move) bool { return reasons[m] != "" })
-	for _, m := range unsafe {
-		k.session.Warn("Cancelling the %s: %s", m.Task, reasons[m])
-		// Cancel the move even if producers need its new replica, because a full disk would stop the
-		// producers of many more partitions.
-		if k.space.producersNeed(m) {
-			k.session.Warn("After the cancel, %s can refuse writes with acks=all. "+
-				"Start its brokers %v, or lower its min.insync.replicas", m.Partition(), m.sources)
-		}
-		if inherited := k.session.View.Inherited[m.Partition()]; inherited != nil {
-			k.session.Warn("After the cancel, %s keeps its new replicas on %s, without a throttle. Free space, and plan again",
-				m.Partition(), phrase.Brokers(inherited))
-		}
-	}
-	return true, k.cancel(unsafe, reasons)
-}
-
-// cancelUnableToFinish cancels ballast's moves into a failed log dir. If on_failed_gate asks for it, it also
-// cancels those that have stalled. It keeps any move whose cancel would stop producers. It reports whether
-// it has tried to cancel any.
-func (k *Reassign) cancelUnableToFinish() (bool, error) {
-	var candidates []*move
-	reasons := map[*move]string{}
-	for _, m := range lists.Filter(k.queue.front, func(m *move) bool { return startedByBallast(k.session, m.Task) }) {
-		failedDir := k.space.failedTarget(m)
-		switch {
-		case m.hasCopyThatStays():
-			continue // The takeover decides whether to cancel this move.
-		case failedDir != nil && !k.intoFailedDir[m]:
-			k.intoFailedDir[m] = true
-			reasons[m] = fmt.Sprintf("%s has failed", failedDir)
-			k.session.Warn("The %s cannot finish: %s", m.Task, reasons[m])
-		case m.stalled() && !m.Postponed && k.job.Limits.OnFailedGate == config.CancelOnFailedGate:
-			reasons[m] = m.Blocker.Why
-		default:
-			continue
-		}
-		candidates = append(candidates, m)
-	}
-	if len(candidates) == 0 {
-		return false, nil
-	}
-	safe, refused, err := SafeToCancel(k.session, lists.Map(candidates, k.toCancel))
-	if err != nil {
-		return false, err
-	}
-	k.warnNotCancelled(refused)
-	isSafe := lists.Set(lists.Map(safe, plans.Move.Key))
-	candidates = lists.Filter(candidates, func(m *move) bool { return isSafe[m.Partition()] })
-	return len(candidates) > 0, k.cancel(candidates, reasons)
-}
-
-// cancel cancels moves that ballast has started, and fails their tasks with the given reasons.
-func (k *Reassign) cancel(moves []*move, reasons map[*move]string) error {
-	cancelled, refused, err := Cancel(k.session, lists.Map(moves, k.toCancel))
-	isCancelled := lists.Set(lists.Map(cancelled, plans.Move.Key))
-	for _, m := range moves {
-		if isCancelled[m.Partition()] {
-			m.Fail(reasons[m] + ", so its move was cancelled")
-		}
-	}
-	k.warnNotCancelled(refused)
-	return err
-}
-
-// toCancel returns the journal's record of a running move, for Cancel. Its Before has the replicas that a cancel
-// leaves. After a retarget, these include the new replicas that the move has inherited.
-func (k *Reassign) toCancel(m *move) plans.Move {
-	recorded := k.session.RecordedMove(m.Partition())
-	if inherited := k.session.View.Inherited[m.Partition()]; inherited != nil {
-		p := k.session.View.Partition(m.Partition())
-		dropped := state.Without(p.Adding, inherited)
-		recorded.Before = state.Without(p.Replicas, dropped)
-	}
-	return recorded
-}
-
-func (k *Reassign) warnNotCancelled(refused []step.Left) {
-	for _, l := range refused {
-		k.session.Warn("Cannot cancel the move of %s-%d: %s", l.Topic, l.Partitions[0], l.Why)
-	}
 }
 
 // startedByBallast reports whether the journal has the move of a task. If a retarget got no answer, the record stands
 // for both the new and the earlier move.
 func startedByBallast(s *session.Session, t *step.Task) bool {
 	recorded, known := s.Recorded.Moves[t.Partition()]
-	beforeRetarget := plans.Move{Before: recorded.Before, After: s.Recorded.Retargets[t.Partition()].Earlier}
-	return known && (isSameMove(t.Move, &recorded) || isSameMove(t.Move, &beforeRetarget))
+	if !known {
+		return false
+	}
+	targetBeforeRetarget := s.Recorded.Retargets[t.Partition()].Earlier
+	earlier := plans.Move{Before: recorded.Before, After: targetBeforeRetarget}
+	return isSameMove(t.Move, &recorded) || isSameMove(t.Move, &earlier)
 }
 
 // inFlight reports whether a move was submitted and is not known to have ended. This differs from the

@@ -162,7 +162,7 @@ func TestWhenACopyIsRedirectedToAnotherLogDir(t *testing.T) {
 		f.kind.space.chosen[newReplica] = f.Disks.Dir(3, c.chosen)
 		c.change(f)
 		// At this low rate, "/a" does not fill up before the next reading.
-		_, err := f.kind.space.findUnsafe(1)
+		_, err := f.kind.space.guardDisks(1)
 		f.Must(err)
 		Expect(t, name, f.Stub.Writes == 1, c.redirected)
 		Expect(t, name+", claimed", len(f.b.Claims) == 1, c.redirected)
@@ -381,7 +381,7 @@ func TestOnlyTheLargestCopyIntoAFullDiskIsCancelled(t *testing.T) {
 	k.space.refresh()
 	Expect(t, "claims, without the replica in sync", len(f.Disks.Claims), 2)
 	k.meter.measured = f.View.At
-	reasons, err := k.space.findUnsafe(0)
+	reasons, err := k.space.guardDisks(0)
 	f.Must(err)
 	ExpectText(t, "the small one", reasons[k.byTask[tasks[0]]], "")
 	ExpectText(t, "the large one", reasons[k.byTask[tasks[1]]], "still need")

@@ -42,8 +42,8 @@ func Slow(s *session.Session, job *step.Job, temp *settings.Settings) (Slowdown,
 	if s.View.MovesUnknown && len(s.Recorded.Moves) > 0 {
 		return Slowdown{}, errors.New("the controller does not list the moves in progress")
 	}
-	// At the end, ReleaseAll restores the settings that are not in wanted. Moves that continue can still need a lowered
-	// min ISR, or a rate between log dirs.
+	// Keep the lowered min ISRs and the rates between log dirs, because moves that continue can still need them.
+	// ReleaseAll, below, restores every setting that is not in wanted.
 	wanted := temporary.Wanted{}
 	for key := range s.Recorded.Settings {
 		if key.IsMinISR() || key.Name == state.LogDirRate {
@@ -96,9 +96,9 @@ func (w *slower) slowCopies(wanted temporary.Wanted, alreadyWanted map[state.Top
 			w.keep(wanted, tp)
 		case len(ownReceivers(w.session, tp)) == 0:
 			continue // It has nothing left to copy.
-		case isSlowed(w.session, w.job, tp):
+		case pauseSlows(w.session, w.job, tp):
 			candidates = append(candidates, tp)
-		default: // Only repairs are exempt from a pause.
+		default: // The copy is a repair, which a pause does not slow.
 			w.keep(wanted, tp)
 			repairReceivers = state.Union(repairReceivers, ownReceivers(w.session, tp)...)
 			result.Repairs = append(result.Repairs, tp)
@@ -191,7 +191,8 @@ func (w *slower) foreignFollowers() map[state.BrokerID]bool {
 	w.foreign = map[state.BrokerID]bool{}
 	for _, t := range w.job.Initial.Topics {
 		key := temporary.TopicKey(t.Name, state.FollowerList)
-		listWithoutBallast := w.settings.Prior(key, key.OwnValue(t.Config))
+		liveList := key.OwnValue(t.Config)
+		listWithoutBallast := w.settings.Prior(key, liveList)
 		if listWithoutBallast == nil {
 			continue
 		}
@@ -239,8 +240,8 @@ func (t *throttles) slowForPause(wanted temporary.Wanted) {
 		alreadyWanted[m.Partition()] = true
 	}
 	t.slower.slowCopies(wanted, alreadyWanted)
-	// A repair starts once the brokers show the values in t.asked. slowCopies may have added entries to the same
-	// throttled replica lists, so update t.asked to the values that will really be written.
+	// slowCopies may have added entries to the throttled replica lists of a repair. The repair waits until the
+	// brokers show exactly the values in t.asked, so t.asked needs these entries too.
 	for key := range t.asked {
 		t.asked[key] = wanted[key].Value
 	}

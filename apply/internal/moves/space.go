@@ -34,7 +34,7 @@ type spaceGuard struct {
 	chosen map[disks.Replica]*disks.LogDir
 	// inFlight maps each copy in progress to its move. The move is nil if the run has no task for it.
 	inFlight map[disks.Replica]*move
-	// checked is the time of the last reading that findUnsafe has seen.
+	// checked is the time of the last reading that guardDisks has seen.
 	checked time.Time
 	// warned marks the log dirs that the run has warned of, because of a copy that it cannot cancel.
 	warned map[*disks.LogDir]bool
@@ -133,10 +133,10 @@ func (g *spaceGuard) sizeOf(tp state.TopicPartition) int64 {
 	return size
 }
 
-// targets returns a log dir for each receiver of a move. There are three outcomes:
-//   - The move fits, and can start now.
-//   - It does not fit and has no blocker. The space exists, but is kept for other waiting copies.
-//   - It does not fit and has a blocker. A receiver lacks the space, or ballast cannot tell whether it has enough.
+// targets chooses a log dir for each new receiver of a move, and reports whether the move fits now.
+//   - If the move needs no check of disk space, it fits and has no targets.
+//   - If a receiver lacks the space, or ballast cannot tell, the move does not fit. The blocker says why.
+//   - If the space is kept for other waiting copies, the move does not fit, but has no blocker.
 func (g *spaceGuard) targets(m *move) (targets []*disks.LogDir, fits bool, blocker *event.Blocker) {
 	if g.plannedUnchecked(m) {
 		return nil, true, nil // Kafka chooses the log dirs.
@@ -167,8 +167,7 @@ func (g *spaceGuard) targets(m *move) (targets []*disks.LogDir, fits bool, block
 }
 
 // plannedUnchecked reports whether a move can start without a check of disk space. It can if no broker
-// reports its log dirs, and the plan lacks the move's size too. Only in that case has the plan warned the user
-// that space is not checked.
+// reports its log dirs, and the plan lacks the move's size. Such a plan has warned the user that space is not checked.
 func (g *spaceGuard) plannedUnchecked(m *move) bool {
 	return len(g.disks.Dirs) == 0 && g.job.Assignment(m.Partition()).Bytes == nil
 }
@@ -208,12 +207,14 @@ func (g *spaceGuard) reserve(moves []*move) ([]*move, error) {
 	return lists.Filter(fitting, func(m *move) bool { return !failed[m.Partition()] }), err
 }
 
-// findUnsafe returns ballast's moves that would fill a disk, each with the reason, and releases their disk claims. The
-// argument rate is the throttle in bytes per second, or 0 without one.
+// guardDisks keeps the copies in progress from filling a disk. It acts once for each reading of the log dirs:
+//  1. It redirects ballast's copies that are in the wrong log dir.
+//  2. It releases the claims of ballast's moves that would fill a disk.
+//  3. It warns of the unsafe moves of other tools.
 //
-// findUnsafe first redirects the copies that are in the wrong log dir. It only warns of the unsafe moves of other
-// tools. It does nothing until there is a new reading of the log dirs.
-func (g *spaceGuard) findUnsafe(rate int64) (map[*move]string, error) {
+// It returns the moves of step 2, each with the reason, for the caller to cancel. The argument rate is the throttle in
+// bytes per second, or 0 without one.
+func (g *spaceGuard) guardDisks(rate int64) (map[*move]string, error) {
 	if g.checked.Equal(g.meter.measured) {
 		return nil, nil
 	}
@@ -315,11 +316,14 @@ func (g *spaceGuard) whyCopyUnsafe(r disks.Replica, rate int64) string {
 	if c == nil {
 		return ""
 	}
-	// Kafka may have put the copy into another log dir than the claimed one. Until redirect has moved the copy, that
-	// wrong log dir needs space for the bytes that arrive before the next check.
-	const secondsUntilNextCheck = int64(2 * sizesEvery / time.Second)
-	bytesPerSecond := cmp.Or(rate, schedule.Unthrottled)
-	growth := min(c.Left, bytesPerSecond*secondsUntilNextCheck)
+	// A redirected copy has its claim in the right log dir, but keeps growing in the wrong one until the broker has
+	// moved it. The wrong log dir must have space for the growth during the next two readings.
+	const secondsOfTwoReadings = int64(2 * sizesEvery / time.Second)
+	bytesPerSecond := rate
+	if rate == 0 {
+		bytesPerSecond = schedule.Unthrottled // Assume the usual speed of a broker.
+	}
+	growth := min(c.Left, bytesPerSecond*secondsOfTwoReadings)
 	actual := g.disks.Logs[r].Dir
 	isInWrongDir := actual != nil && actual != c.Dir
 	if isInWrongDir && actual.Usable.Known && actual.Usable.Bytes < growth {
@@ -329,19 +333,17 @@ func (g *spaceGuard) whyCopyUnsafe(r disks.Replica, rate int64) string {
 }
 
 // redirect moves each copy that is in the wrong log dir to the chosen one. A copy can end up in the
-// wrong log dir because a broker forgets the choice when it restarts. A copy that an earlier run has
-// started stays where it is, unless that log dir is closed or too full.
+// wrong log dir because a broker forgets the choice when it restarts.
 func (g *spaceGuard) redirect(copies []disks.Replica) error {
 	var choices []state.AlterLogDir
 	for _, r := range copies {
 		c := g.disks.Claims[r]
-		isOfEarlierRun := g.chosen[r] == nil
-		if isOfEarlierRun && (c.Dir.Closed || g.disks.WhyUnsafe(c.Dir) != "") {
-			g.chosen[r], _ = g.disks.Choose(g.copyOf(g.inFlight[r], r.Broker))
+		if g.chosen[r] == nil {
+			g.chosen[r] = g.chooseForEarlierCopy(r, c.Dir)
 		}
-		chosen := cmp.Or(g.chosen[r], c.Dir) // If no log dir was chosen, the copy stays in c.Dir, where it is heading.
-		g.chosen[r] = chosen
-		if chosen == c.Dir || !g.disks.CanChoose(r.Broker) {
+		chosen := g.chosen[r]
+		isInChosenDir := c.Dir == chosen
+		if isInChosenDir || !g.disks.CanChoose(r.Broker) {
 			continue
 		}
 		if chosen.Open() && g.disks.Fits(chosen, c.Size) {
@@ -352,4 +354,15 @@ func (g *spaceGuard) redirect(copies []disks.Replica) error {
 	}
 	_, err := g.disks.AssignLogDirs(choices) // The next reading shows whether the brokers have followed.
 	return err
+}
+
+// chooseForEarlierCopy returns the log dir for a copy that an earlier run has started. The copy keeps its current log
+// dir, unless that is closed or too full.
+func (g *spaceGuard) chooseForEarlierCopy(r disks.Replica, current *disks.LogDir) *disks.LogDir {
+	if current.Closed || g.disks.WhyUnsafe(current) != "" {
+		if dir, _ := g.disks.Choose(g.copyOf(g.inFlight[r], r.Broker)); dir != nil {
+			return dir
+		}
+	}
+	return current
 }

@@ -32,7 +32,7 @@ type runningCopy struct {
 	backlog int64
 }
 
-// backlogs returns the copies that are under way in the last reading.
+// backlogs returns the copies that are under way in the newest reading.
 func (m *meter) backlogs() map[disks.Replica]runningCopy {
 	copies := map[disks.Replica]runningCopy{}
 	for _, mv := range m.queue.front {
@@ -54,15 +54,15 @@ func (m *meter) backlogs() map[disks.Replica]runningCopy {
 // add counts the progress since the previous reading. Only copies that are in both readings count, so the
 // time between two copies does not make a broker look slow.
 func (s *speeds) add(now time.Time, copies map[disks.Replica]runningCopy) {
+	if isFirstReading := s.last == nil; isFirstReading {
+		s.receiving, s.sending = speedByBroker{}, speedByBroker{}
+	}
 	received, sent := map[int32]int64{}, map[int32]int64{}
 	for replica, c := range copies {
 		if before, wasRunning := s.last[replica]; wasRunning {
 			received[c.to] += before.backlog - c.backlog
 			sent[c.from] += before.backlog - c.backlog
 		}
-	}
-	if s.last == nil {
-		s.receiving, s.sending = speedByBroker{}, speedByBroker{}
 	}
 	s.receiving.add(received, now.Sub(s.at))
 	s.sending.add(sent, now.Sub(s.at))
@@ -87,9 +87,12 @@ func (s speedByBroker) add(copied map[int32]int64, took time.Duration) {
 	}
 }
 
-// rates returns the bytes per second of each broker, or nil if none has copied. A broker without a measurement is
-// assumed to be as fast as the fastest one. A broker whose backlog did not shrink gets the slowest measured rate.
-// All rates are 0 until one broker has copied for at least schedule.MeasuredAfter, and has reduced its backlog.
+// rates returns the bytes per second of each broker. A broker has a measured rate if it has copied for at least
+// schedule.MeasuredAfter, and its backlog has shrunk. The other brokers get an estimate:
+//   - A broker that has not copied for that long gets the fastest measured rate.
+//   - A broker whose backlog has not shrunk gets the slowest measured rate.
+//
+// If no broker has a measured rate, the result is nil or all 0. Both mean that the rates are unknown.
 func (s speedByBroker) rates(brokers int) []int64 {
 	if len(s) == 0 {
 		return nil

@@ -12,10 +12,12 @@ import (
 	"ballast/state"
 )
 
-// This file carries out a move in two stages, if its assignment has a plans.Assignment.FirstStage. For example, if
-// brokers 2 and 3 are lost, [1 2 3] -> [1 4 5] can first go to [1 4 3], because one copy is enough to restore writes.
-// Both stages are one task, whose Move changes in between. The journal has no record of the stage, because the cluster
-// shows it.
+// This file carries out a move in two stages, if its assignment has a plans.Assignment.FirstStage.
+// For example, a partition on [1 2 3] has a min ISR of 2, and brokers 2 and 3 are lost. The plan moves it to [1 4 5].
+// One new replica is enough to restore writes, so the first stage moves it only to [1 4 3].
+//
+// One task runs both stages, and its Move is always the present stage. The journal has no record of the stage, because
+// the cluster shows it.
 //
 // The first stage is over once its copies are in sync. Before Kafka 4.3, the reassignment does not end then, but waits
 // for the lost replica on broker 3. The second stage replaces that reassignment, as described in takeover.go.
@@ -44,8 +46,11 @@ func (k *Reassign) beginFirstStage(t *step.Task) stages {
 	}
 	whole := t.Move
 	isBeforeSecondStage := state.SameSet(p.Target(), whole.Before) || state.SameSet(p.Target(), first)
-	wasWholeSubmitted := state.SameSet(k.session.RecordedMove(t.Partition()).After, whole.After)
-	if !isBeforeSecondStage || wasWholeSubmitted {
+	if !isBeforeSecondStage {
+		return stages{}
+	}
+	journalHasPlannedReplicas := state.SameSet(k.session.RecordedMove(t.Partition()).After, whole.After)
+	if journalHasPlannedReplicas {
 		return stages{}
 	}
 	t.Move = &plans.Move{Topic: whole.Topic, Partition: whole.Partition, Before: whole.Before, After: first}
@@ -67,9 +72,7 @@ func (k *Reassign) followStage(m *move, p *state.Partition) {
 	if hasDoneItsWork {
 		// From now on, the first stage is treated like the move of an earlier run. That lets the second stage
 		// replace its reassignment, which may still be running.
-		earlier := *m
-		earlier.Task = &step.Task{Topic: m.Topic, Move: &first, Status: step.Submitted}
-		m.earlier = &earlier
+		m.earlier = m.cloneAsSubmitted(first)
 		k.continueFrom(first.After, m, p)
 		return
 	}
@@ -81,6 +84,14 @@ func (k *Reassign) followStage(m *move, p *state.Partition) {
 	}
 }
 
+// cloneAsSubmitted returns a shallow copy of m with a task of its own, which shows the given stage as submitted.
+// Later changes to the task of m do not affect the copy.
+func (m *move) cloneAsSubmitted(stage plans.Move) *move {
+	clone := *m
+	clone.Task = &step.Task{Topic: m.Topic, Move: &stage, Status: step.Submitted}
+	return &clone
+}
+
 // continueFrom turns a first stage into a pending move from the given replicas to the planned ones.
 func (k *Reassign) continueFrom(replicas []state.BrokerID, m *move, p *state.Partition) {
 	rest := *m.whole
@@ -89,8 +100,14 @@ func (k *Reassign) continueFrom(replicas []state.BrokerID, m *move, p *state.Par
 	m.sources, m.receivers = rest.Before, state.Without(rest.After, rest.Before)
 	m.SetStatus(step.Pending)
 	m.Reply, m.Retries = step.Unconfirmed, 0
-	// The progress starts again. What is known about the partition itself, and the bytes already counted, stay.
-	m.copyProgress = copyProgress{counted: m.counted, copyFrom: m.copyFrom, untiered: m.untiered, writeMeter: m.writeMeter}
+	// The progress starts again from zero, except for these fields.
+	m.copyProgress = copyProgress{
+		counted: m.counted, // These bytes must not be counted twice.
+		// The other fields describe the partition, so they hold for both stages.
+		copyFrom:   m.copyFrom,
+		untiered:   m.untiered,
+		writeMeter: m.writeMeter,
+	}
 	k.meter.updateCopies(m, p)
 	delete(k.throttles.listed, m) // The throttle that is in place does not cover the new receivers.
 	delete(k.intoFailedDir, m)    // A failed log dir of a new receiver gets its own warning and cancel.
@@ -109,11 +126,14 @@ func (k *Reassign) noteRefusedStages(tasks []*step.Task, errs []error) {
 
 // addOtherStage adds the bytes of the past or coming stage to a report, so that it covers the whole move.
 func (m *move) addOtherStage(p *event.Progress) {
-	// m.copies counts only the present stage. Without stages, plannedCopies is 0, so nothing is added.
+	if m.plannedCopies == 0 { // The move has no stages, or copies nothing.
+		return
+	}
+	// m.copies counts only the present stage.
 	otherCopies := max(m.plannedCopies-m.copies, 0)
 	bytes := m.bytesPerCopy() * int64(otherCopies)
 	p.Bytes += bytes
-	if m.whole == nil { // The other stage is the first one, which is over.
+	if isFirstStageOver := m.whole == nil; isFirstStageOver {
 		p.BytesDone += bytes
 	}
 }

@@ -11,11 +11,16 @@ import (
 	"ballast/state"
 )
 
-// A stuck move has made all its copies, but waits for a lost replica. It is not in the journal, so ballast does not
-// replace it. Before Kafka 4.3, a first stage (see stages.go) becomes a stuck move if its journal no longer exists.
+// This file finds the planned repairs that a stuck move blocks. A stuck move is a reassignment that is not in the
+// journal, and that cannot end because its target has a lost replica.
+//
+// For example, broker 3 is lost, and another tool has started [1 2 3] -> [1 4 3]. Broker 4 is already in sync. But
+// before 4.3, Kafka ends a reassignment only when the whole target is in sync, so it waits for broker 3. The planned
+// repair to [1 4 5] would end that wait. However, ballast replaces only reassignments that are in its journal. So it
+// gives the user a command that submits the repair.
 
-// stuckMoves has the planned repairs that can never start, because their partition has a stuck move.
-type stuckMoves struct {
+// blockedRepairs has the planned repairs that cannot start, because their partition has a stuck move.
+type blockedRepairs struct {
 	// view is the view for which the other fields were computed.
 	view    *session.View
 	blocked map[*move]bool
@@ -26,7 +31,7 @@ type stuckMoves struct {
 // suggests one command for all of them. A cancel is not suggested: it would drop new replicas that writes depend on.
 func (k *Reassign) stuckMoveGate(m *move) *event.Blocker {
 	if k.stuck.view != k.session.View {
-		k.stuck = k.findStuckMoves()
+		k.stuck = k.findBlockedRepairs()
 	}
 	if !k.stuck.blocked[m] {
 		return nil
@@ -34,8 +39,8 @@ func (k *Reassign) stuckMoveGate(m *move) *event.Blocker {
 	return k.stuck.blocker
 }
 
-func (k *Reassign) findStuckMoves() stuckMoves {
-	stuck := stuckMoves{view: k.session.View, blocked: map[*move]bool{}}
+func (k *Reassign) findBlockedRepairs() blockedRepairs {
+	stuck := blockedRepairs{view: k.session.View, blocked: map[*move]bool{}}
 	var repairs []plans.Move
 	var partitions []state.TopicPartition
 	for _, m := range k.queue.front {
@@ -46,14 +51,16 @@ func (k *Reassign) findStuckMoves() stuckMoves {
 		}
 	}
 	if len(repairs) > 0 {
-		stuck.blocker = event.ClusterBlocker("foreign_move", event.NoBroker, "A cancel would drop replicas that are in sync.",
-			"moves that are not in the journal wait for lost replicas of %s", phrase.List("%s", partitions)).
-			With(plans.ReplaceForeignMoves(repairs)).LastingIf(true)
+		const why = "moves that are not in the journal wait for lost replicas of %s"
+		const advice = "A cancel would drop replicas that are in sync."
+		blocker := event.ClusterBlocker("foreign_move", event.NoBroker, advice, why, phrase.List("%s", partitions))
+		blocker.Lasting = true
+		stuck.blocker = blocker.With(plans.ReplaceForeignMoves(repairs))
 	}
 	return stuck
 }
 
-// awaitsStuckMove reports whether the partition of m has a stuck move that m could replace.
+// awaitsStuckMove reports whether the partition of m has a stuck move, and submitting m would end it.
 func (k *Reassign) awaitsStuckMove(m *move) bool {
 	p := k.session.View.Partition(m.Partition())
 	if p == nil || len(p.Adding) == 0 {
@@ -64,8 +71,10 @@ func (k *Reassign) awaitsStuckMove(m *move) bool {
 	}
 	isLost := func(id state.BrokerID) bool { return k.health.IsLost(p, id) }
 	hasAllCopies := state.CountWithout(p.Adding, p.ISR) == 0
-	// Only a list that both drops and adds replicas can replace a running move. See plans.RunningMove.ReplacementBy.
-	dropsLostReplica := slices.ContainsFunc(state.Without(p.Target(), m.Move.After), isLost)
+	// The repair must drop a lost replica that the stuck move waits for.
+	droppedByRepair := state.Without(p.Target(), m.Move.After)
+	dropsLostReplica := slices.ContainsFunc(droppedByRepair, isLost)
+	// It must also add a replica, or it cannot replace a running move. See plans.RunningMove.ReplacementBy.
 	addsReplica := state.CountWithout(m.Move.After, p.Replicas) > 0
 	return hasAllCopies && dropsLostReplica && addsReplica
 }

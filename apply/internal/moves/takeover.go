@@ -15,23 +15,32 @@ import (
 	"ballast/state"
 )
 
-// This file handles a planned move whose partition an earlier run is still moving. Both moves have a task.
-// plans.RunningMove.ReplacementBy decides what happens, in every round, since brokers can fail during the run.
-// The earlier move is cancelled or retargeted only once its replacement has passed all gates, has a slot, and
-// has its throttle.
+// This file handles a partition with two moves, each of which has a task. The earlier move was started by an earlier
+// run, and is still running. The planned move comes from this run's plan.
+//
+// For example, the earlier move is [1 2 3] -> [1 2 4]. Its origin is [1 2 3], and its target is [1 2 4]. The plan
+// expects that move to finish, so the planned move's Before is [1 2 4]. The planned move's takeover is one of these:
+//
+//   - FinishFirst: the planned move waits, and then starts from [1 2 4].
+//   - CancelFirst: cancelEarlier returns the partition to [1 2 3], and the planned move starts from there.
+//   - Retarget: the planned move is submitted during the earlier move. completeRetarget then ends the earlier task.
+//   - CannotReplace: replacementGate blocks the planned move, and the user must decide.
+//
+// followEarlier chooses the takeover again in every round, since brokers can fail during the run. The earlier move is
+// cancelled or retargeted only once the planned move has passed all gates, has a slot, and has its throttle.
 
 const (
 	takeoverGate = "takeover"
 	// cancelAgainAfter is how long to wait after a cancel was refused.
 	cancelAgainAfter = time.Minute
-	// nothingToReplace is the replacement of a move whose partition has no earlier move running.
-	nothingToReplace plans.Replacement = 0
-	// noFailureMessage is for the task of a replaced move. That task did not succeed, but nothing went wrong.
-	noFailureMessage = ""
+	// noTakeover is the takeover of a move whose partition has no earlier move running.
+	noTakeover plans.Replacement = 0
 )
 
-// isSameMove reports whether a planned move and a move in the journal lead to the same brokers. There is one exception:
-// a planned reorder, such as [1 2 4] -> [4 2 1], comes after the recorded move [1 2 3] -> [1 2 4], and is not the same.
+// isSameMove reports whether a planned move and a move in the journal lead to the same brokers.
+//
+// A planned move that only reorders replicas can match only another reorder. For example, [1 2 4] -> [4 2 1] is not
+// the same as [1 2 3] -> [1 2 4], although both end on brokers 1, 2 and 4.
 func isSameMove(planned, recorded *plans.Move) bool {
 	onlyReorders := func(m *plans.Move) bool {
 		return state.SameSet(m.Before, m.After) && !slices.Equal(m.Before, m.After)
@@ -42,26 +51,26 @@ func isSameMove(planned, recorded *plans.Move) bool {
 	return state.SameSet(planned.After, recorded.After)
 }
 
-// followEarlier updates how a pending move replaces the earlier move of its partition, and which replicas it starts
-// from. If the earlier move finishes, m starts from its target. If it is replaced, m starts from its origin.
+// followEarlier updates the takeover, the sources and the receivers of the planned move m, which is still pending.
 func (k *Reassign) followEarlier(m *move, p *state.Partition) {
-	m.replacement = k.replacementOf(m, p)
+	m.takeover = k.chooseTakeover(m, p)
 	var sources []state.BrokerID
 	if waitsForRunningMove := p.InFlight() && !m.replacesEarlier(); waitsForRunningMove {
-		sources = m.Move.Before // The plan expects the running move to end on these brokers.
+		expectedTarget := m.Move.Before // The plan expects the running move to end on these brokers.
+		sources = expectedTarget
 	} else {
 		sources = k.originOf(m.Partition())
 	}
-	if !state.SameSet(sources, m.sources) {
+	if !state.SameSet(sources, m.sources) { // Ignore the order, to keep the one that cancelEarlier has saved.
 		m.sources, m.receivers = sources, state.Without(m.Move.After, sources)
 		k.meter.updateCopies(m, p)
 	}
 }
 
-// replacementOf returns how a move replaces the earlier move now. It chooses a cancel only if the plan shows one.
-func (k *Reassign) replacementOf(m *move, p *state.Partition) plans.Replacement {
+// chooseTakeover returns how the planned move m can take over now. It chooses a cancel only if the plan shows one.
+func (k *Reassign) chooseTakeover(m *move, p *state.Partition) plans.Replacement {
 	if !k.isEarlierRunning(m) {
-		return nothingToReplace
+		return noTakeover
 	}
 	tp := m.Partition()
 	planExpectsTarget := state.SameSet(p.Target(), m.Move.Before)
@@ -70,18 +79,17 @@ func (k *Reassign) replacementOf(m *move, p *state.Partition) plans.Replacement 
 		return plans.FinishFirst
 	}
 	online := k.session.View.Online(p, p.Replicas)
-	replacement := plans.RunningMove{
+	takeover := plans.RunningMove{
 		Partition: p,
 		Inherited: k.session.View.Inherited[tp],
 		IsOnline:  func(id state.BrokerID) bool { return slices.Contains(online, id) },
 	}.ReplacementBy(m.Move.After)
-	if replacement != plans.CancelFirst {
-		return replacement
+	if takeover != plans.CancelFirst {
+		return takeover
 	}
-	// Cancel only if that leaves the replicas that the plan shows. A plan without a cancel has no Origin, so it never
-	// matches.
-	leftByCancel, leftByPlannedCancel := k.originOf(tp), k.job.Assignment(tp).Origin
-	if state.SameSet(leftByCancel, leftByPlannedCancel) {
+	plannedOrigin := k.job.Assignment(tp).Origin // The plan sets Origin only if it shows a cancel.
+	planShowsThisCancel := state.SameSet(k.originOf(tp), plannedOrigin)
+	if planShowsThisCancel {
 		return plans.CancelFirst
 	}
 	return plans.FinishFirst
@@ -96,16 +104,20 @@ func (k *Reassign) isEarlierRunning(m *move) bool {
 
 // replacesEarlier reports whether the move starts while the earlier one is still running.
 func (m *move) replacesEarlier() bool {
-	return m.replacement == plans.CancelFirst || m.replacement == plans.Retarget
+	return m.takeover == plans.CancelFirst || m.takeover == plans.Retarget
 }
+
+// endAsReplaced ends the task of an earlier move. The move has not reached its target, so the task counts as failed.
+// It gets no failure message, because nothing went wrong.
+func (m *move) endAsReplaced() { m.Fail("") }
 
 // completeRetarget ends the task of the earlier move if m has retargeted that move. Call it once the cluster shows m.
 func (k *Reassign) completeRetarget(m *move, p *state.Partition) {
-	if m.replacement != plans.Retarget {
+	if m.takeover != plans.Retarget {
 		return
 	}
-	m.replacement = nothingToReplace
-	m.earlier.Fail(noFailureMessage)
+	m.takeover = noTakeover
+	m.earlier.endAsReplaced()
 	// m continues the copies of the earlier move. Their bytes so far must not count as copied a second time.
 	m.counted = maps.Clone(m.earlier.onDisk)
 	k.meter.updateCopies(m, p)
@@ -117,32 +129,32 @@ func (k *Reassign) retargetOf(m *move) journal.Retarget {
 	return journal.Retarget{TopicPartition: m.Partition(), Copies: p.Adding, Earlier: p.Target()}
 }
 
-// sharesRecord reports whether the journal's record must stay although the task of m has ended. The journal has one
-// record per partition, so an earlier move and its replacement share it.
-func (k *Reassign) sharesRecord(m *move) bool {
+// otherMoveHasRecord reports whether the partition's other move needs the journal's record, now that the task of m has
+// ended. The journal has only one record per partition. m can be the earlier move or the planned move.
+func (k *Reassign) otherMoveHasRecord(m *move) bool {
 	if isEarlierMove := m.later != nil; isEarlierMove {
 		return k.hasTakenOverRecord(m.later)
 	}
-	return k.isEarlierRunning(m) // A replacement can fail before it starts, and leave the earlier move running.
+	return k.isEarlierRunning(m) // A planned move can fail before it starts, and leave the earlier move running.
 }
 
-// hasTakenOverRecord reports whether ballast has submitted the replacement of a move. From then on, the record
-// describes the replacement.
-func (k *Reassign) hasTakenOverRecord(replacement *move) bool {
-	if replacement.Status == step.Succeeded {
+// hasTakenOverRecord reports whether ballast has submitted a planned move. From then on, the journal's record
+// describes that move.
+func (k *Reassign) hasTakenOverRecord(planned *move) bool {
+	if planned.Status == step.Succeeded {
 		// A task also succeeds if somebody else has done its work.
-		return startedByBallast(k.session, replacement.Task)
+		return startedByBallast(k.session, planned.Task)
 	}
-	return replacement.Status == step.Submitted
+	return planned.Status == step.Submitted
 }
 
 // replacementGate closes if the earlier move of a partition cannot be replaced safely.
 func (k *Reassign) replacementGate(m *move) *event.Blocker {
 	p := k.session.View.Partition(m.Partition())
-	if m.replacement == plans.CannotReplace {
+	if m.takeover == plans.CannotReplace {
 		return k.cannotReplace(m.Partition(), p)
 	}
-	if m.replacement != plans.CancelFirst {
+	if m.takeover != plans.CancelFirst {
 		return nil
 	}
 	onlyNewAreInSync := state.CountWithout(p.ISR, p.Adding) == 0
@@ -160,17 +172,19 @@ func (k *Reassign) replacementGate(m *move) *event.Blocker {
 // cannotReplace returns a blocker that leaves the choice to the user.
 func (k *Reassign) cannotReplace(tp state.TopicPartition, p *state.Partition) *event.Blocker {
 	const repair = "Bring that replica back, or declare replicas that include a new broker."
-	const why = "its move to %v waits for a lost replica on broker %d, and a cancel would %s"
 	online := k.session.View.Online(p, p.Target())
 	lost := state.Without(p.Target(), online)[0] // plans.CannotReplace implies a lost replica.
+	blocker := func(advice, harmOfCancel string) *event.Blocker {
+		return event.PartitionBlocker(takeoverGate, tp, lost, advice,
+			"its move to %v waits for a lost replica on broker %d, and a cancel would %s", p.Target(), lost, harmOfCancel)
+	}
+	// After a retarget, Kafka counts the inherited copies as old replicas, so a cancel would keep them.
 	if k.session.View.Inherited[tp] != nil {
 		const orCancel = " Or cancel the move with kafka-reassign-partitions, and apply again."
-		return event.PartitionBlocker(takeoverGate, tp, lost, repair+orCancel,
-			why, p.Target(), lost, "leave too many replicas").LastingIf(true)
+		return blocker(repair+orCancel, "leave too many replicas").LastingIf(true)
 	}
 	discard := diag.Remedy{Purpose: "To discard the copies instead", Command: phrase.CancelCommand}
-	return event.PartitionBlocker(takeoverGate, tp, lost, repair,
-		why, p.Target(), lost, "drop a replica in sync that the plan keeps").With(discard).LastingIf(true)
+	return blocker(repair, "drop a replica in sync that the plan keeps").With(discard).LastingIf(true)
 }
 
 // cancelEarlier cancels the earlier moves that the given moves replace.
@@ -193,14 +207,14 @@ func (k *Reassign) cancelEarlier(moves []*move) error {
 	if err != nil {
 		return err
 	}
-	// If the planned move is cancelled later, the partition must return to the replica order in the journal, which
-	// includes any demotion. Cancel removes the journal's record, so save that order first.
+	// Cancel removes the journal's record, which has the original order of the replicas. Save that order as the
+	// sources of the planned move, so that undoing the planned move can still restore it.
 	for _, tp := range lists.Map(safe, plans.Move.Key) {
 		byPartition[tp].sources = k.originOf(tp)
 	}
 	cancelled, refused, err := Cancel(k.session, safe)
 	for _, tp := range lists.Map(cancelled, plans.Move.Key) {
-		byPartition[tp].earlier.Fail(noFailureMessage)
+		byPartition[tp].earlier.endAsReplaced()
 		byPartition[tp].Ours = true // The cancel counts as the first request of the planned move.
 	}
 	for _, failure := range slices.Concat(unsafe, refused) {
@@ -240,13 +254,12 @@ func (m *move) hasCopyThatStays() bool {
 	return m.later != nil && state.Overlap(m.receivers, m.later.Move.After)
 }
 
-// givesWay reports whether a move of an earlier run is exempt from the limits on concurrent moves. A move that is being
-// replaced must not block its replacement. A slow move outside -target must not hold up the run.
-func (m *move) givesWay() bool {
+// isExemptFromLimits reports whether m is an earlier move that the limits on concurrent moves do not count.
+// Such a move must not block the planned move that replaces it. Nor must a slow move outside -target hold up the run.
+func (m *move) isExemptFromLimits() bool {
 	later := m.later
 	if later == nil {
-		isOutsideTarget := m.Unrelated
-		return isOutsideTarget
+		return m.Unrelated // The move is outside -target.
 	}
 	isAboutToStart := later.Status == step.Pending && !later.Blocked() && !later.Postponed
 	return isAboutToStart && later.replacesEarlier()

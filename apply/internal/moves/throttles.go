@@ -2,7 +2,6 @@ package moves
 
 import (
 	"iter"
-	"maps"
 	"slices"
 	"strconv"
 
@@ -23,6 +22,12 @@ import (
 // throttles manages the replication throttles of the moves between brokers. It requests the values that
 // package throttle computes, and keeps each move from starting until its throttle is in place. Even an
 // empty partition is throttled, because it can receive data at any time.
+//
+// A move gets its throttle in three steps, which can take several rounds:
+//
+//  1. prepare puts the move into the field next.
+//  2. request asks for the throttles of the started moves and of those in next. It replaces listed and asked.
+//  3. inPlace checks that the brokers have confirmed the values in asked. The move can then start.
 type throttles struct {
 	session     *session.Session
 	job         *step.Job
@@ -37,7 +42,8 @@ type throttles struct {
 	earlier map[temporary.Key]int64
 	// unthrottled marks the moves that earlier runs have left without a throttle.
 	unthrottled map[*move]bool
-	// afterCut has the value of each rate that this run has cut because of the write delay. It is 0 for other rates.
+	// afterCut has the rates that this run has lowered because of the write delay, in bytes per second.
+	// keepEarlierRates fills it, and does not raise a rate above its entry. An entry of 0 sets no limit.
 	afterCut map[temporary.Key]int64
 
 	// next has the moves that start as soon as their throttle is confirmed.
@@ -55,7 +61,8 @@ func newThrottles(
 ) *throttles {
 	t := &throttles{session: s, job: job, settings: temp, rateFactors: factors, queue: q}
 	t.slower = &slower{session: s, job: job, settings: temp}
-	t.earlier, t.afterCut = earlierRates(s, job), map[temporary.Key]int64{}
+	t.earlier = earlierRates(s, job)
+	t.afterCut = map[temporary.Key]int64{}
 	t.unthrottled = lists.Set(q.where(func(m *move) bool {
 		isOfEarlierRun := m.Step == nil
 		return isOfEarlierRun && !t.wasThrottled(m)
@@ -63,10 +70,14 @@ func newThrottles(
 	if job.Limits.BytesPerSecond == 0 {
 		return t
 	}
-	inherited := maps.Clone(t.earlier)
-	maps.DeleteFunc(inherited, func(key temporary.Key, _ int64) bool {
-		return job.ThrottleGiven || isLeftByPause(s, job, key)
-	})
+	inherited := map[temporary.Key]int64{}
+	if !job.ThrottleGiven {
+		for key, rate := range t.earlier {
+			if !isLeftByPause(s, job, key) {
+				inherited[key] = rate
+			}
+		}
+	}
 	t.rates = throttle.NewRates(job.Limits.BytesPerSecond, t.bothSides())
 	t.rates.Inherit(inherited) // These rates apply until this run starts a move of its own.
 	return t
@@ -98,29 +109,42 @@ func (t *throttles) followSignal() {
 	}
 }
 
-// applies reports whether a move needs a throttle, now or when it starts. The moves of other
-// tools get none. A move either keeps the rate of an earlier run (see keepsRate), or follows this run's throttle.
+// applies reports whether a move needs a throttle, now or when it starts.
 func (t *throttles) applies(m *move) bool {
 	p := t.session.View.Partition(m.Partition())
-	switch {
-	case len(m.receivers) == 0, p == nil:
+	if len(m.receivers) == 0 || p == nil || !t.hasRateLimit(m) {
 		return false
-	case t.keepsRate(m) && t.unthrottled[m]: // It began without a throttle, and stays so.
-		return false
-	case !t.keepsRate(m) && t.rates == nil: // It follows this run, which has no throttle.
-		return false
-	case t.session.Pause != nil && !restoresWrites(t.session, t.job, *m.Move):
+	}
+	if t.session.Pause != nil && !restoresWrites(t.session, t.job, *m.Move) {
 		return false // During a pause, only repairs get the normal throttle. slowForPause throttles the other moves.
-	case t.session.View.MovesUnknown && startedByBallast(t.session, m.Task):
+	}
+	return t.isRunningOrUpcoming(m, p)
+}
+
+// hasRateLimit reports whether the run that decides the speed of a move has a throttle for that move.
+func (t *throttles) hasRateLimit(m *move) bool {
+	if t.keepsRate(m) { // An earlier run decides.
+		return !t.unthrottled[m]
+	}
+	return t.rates != nil
+}
+
+// isRunningOrUpcoming reports whether m is a move of ballast that may be running, or that can still start. It is
+// false for a move that another tool has started. p is the partition of m.
+func (t *throttles) isRunningOrUpcoming(m *move, p *state.Partition) bool {
+	isOurs := startedByBallast(t.session, m.Task)
+	switch {
+	case t.session.View.MovesUnknown && isOurs:
 		return true // The reassignments could not be read, so the move may still be running.
-	case p.IsMovingTo(m.Move.After):
-		return startedByBallast(t.session, m.Task)
+	case p.IsMovingTo(m.Move.After): // Kafka shows the move as running.
+		return isOurs
 	case m.Status == step.Pending:
-		// If m waits for another move of its partition, a throttle for m would slow down that very move.
+		// While m waits for another move of p, a throttle for m would slow down the other move.
 		awaitsOtherMove := p.InFlight() && !m.replacesEarlier()
 		return !t.session.Stopping && !awaitsOtherMove
+	default: // Kafka does not show the move. It may have ended, or it may have been submitted just now.
+		return m.inFlight(t.session.View) && isOurs
 	}
-	return m.inFlight(t.session.View) && startedByBallast(t.session, m.Task)
 }
 
 // copyOf describes what a move still has to copy, for package throttle. It returns nil if all new replicas
@@ -132,6 +156,7 @@ func (t *throttles) copyOf(m *move) *throttle.Copy {
 		return nil
 	}
 	liveOthers := t.session.View.Live(state.Without(p.Replicas, receivers))
+	laggingOldReplicas := state.Without(t.session.View.CatchingUp(p), m.receivers)
 	c := &throttle.Copy{
 		TopicPartition: m.Partition(),
 		Leader:         p.Leader,
@@ -140,7 +165,7 @@ func (t *throttles) copyOf(m *move) *throttle.Copy {
 		Followers:      max(len(liveOthers)-1, 0), // One of them is the leader.
 		WriteRate:      m.writeRate,
 		Pending:        m.Status == step.Pending,
-		Lagging:        len(state.Without(t.session.View.CatchingUp(p), m.receivers)) > 0,
+		Lagging:        len(laggingOldReplicas) > 0,
 	}
 	if c.Leader != state.NoLeader {
 		c.Sources = state.Union(slices.Clone(m.sources), c.Leader)
@@ -151,24 +176,30 @@ func (t *throttles) copyOf(m *move) *throttle.Copy {
 
 // remainingReceivers returns the brokers that must still copy the partition of a move.
 func (t *throttles) remainingReceivers(m *move, p *state.Partition) []state.BrokerID {
-	if m.Status == step.Pending && m.replacement == plans.CancelFirst {
+	if m.Status == step.Pending && m.takeover == plans.CancelFirst {
 		return m.receivers // Cancelling the earlier move also drops the new replicas that are in sync.
 	}
-	added := m.receivers
-	if m.Status == step.Submitted && (t.session.OwnsMove(m.Partition()) || m.replacement == plans.Retarget) {
-		// A new replica that a retarget has dropped keeps copying until the move ends.
-		added = state.Union(slices.Clone(added), p.Adding...)
+	receivers := m.receivers
+	if m.Status == step.Submitted {
+		isOurReassignment := t.session.OwnsMove(m.Partition()) || m.takeover == plans.Retarget
+		if isOurReassignment {
+			// Kafka can have more receivers than m. After a retarget from [1 2 4] to [1 2 5], broker 4 is still in
+			// p.Adding, and keeps copying until the move ends.
+			receivers = state.Union(slices.Clone(receivers), p.Adding...)
+		}
 	}
-	return state.Without(added, p.ISR)
+	return state.Without(receivers, p.ISR)
 }
 
-// prepare puts the chosen moves into t.next. Moves that were chosen earlier stay there if they are still
-// blocked by an unconfirmed throttle, or by brokers that are behind. Once a move is chosen, t.rates stops using the
-// rates that it has inherited from earlier runs.
+// prepare makes the chosen moves the next ones to get a throttle. A move that is already in t.next stays there
+// while it waits for brokers. The first chosen move ends the use of rates that were inherited from earlier runs.
 func (t *throttles) prepare(chosen []*move) {
 	next := lists.Set(chosen)
 	for m := range t.next {
-		isAtThrottleGate := m.Blocker != nil && m.Blocker.Gate == settings.ThrottleGate
+		if m.Blocker == nil {
+			continue
+		}
+		isAtThrottleGate := m.Blocker.Gate == settings.ThrottleGate
 		brokersAreBehind := m.Blocker.IsLag()
 		if isAtThrottleGate || brokersAreBehind {
 			next[m] = true
@@ -223,7 +254,7 @@ func (t *throttles) inPlace(m *move) bool {
 	}
 	for key, brokers := range t.settingsOf(m) {
 		value := t.asked[key]
-		if !t.settings.InPlace(key, value, brokers...) && !t.settings.IsAccepted(key, value, brokers...) {
+		if !t.settings.InPlace(key, value, brokers...) && !t.settings.IsOnlyLate(key, value, brokers...) {
 			return false
 		}
 	}
@@ -260,37 +291,58 @@ func (t *throttles) gate(m *move) *event.Blocker {
 	return nil
 }
 
-// temporary requests the throttles of the copies in progress, and of those that start next. A broker keeps
+// request adds to wanted the throttles of the copies in progress, and of those that start next. A broker keeps
 // its rate until its last copy has ended.
-func (t *throttles) temporary(wanted temporary.Wanted) {
+func (t *throttles) request(wanted temporary.Wanted) {
 	values := t.choose()
-	t.repeatAwaitedRates(values)
-	// Collect the brokers that must confirm each setting. The values are added to wanted after this loop.
-	uses := rateUses{}
+	t.repeatAwaitedRates(values) // t.asked still has the values of the last round.
+
+	t.requestConfirmations(wanted)
+	t.keepWhileInUse(wanted)
+	t.requestValues(wanted, values)
+	t.keepEarlierRates(wanted, t.usesOfRates())
+	t.asked = values
+
+	if t.session.Pause != nil {
+		t.slowForPause(wanted)
+	}
+}
+
+// requestConfirmations notes in wanted which brokers must confirm each setting of the listed moves. It leaves the
+// values of these settings empty, so call it before requestValues.
+func (t *throttles) requestConfirmations(wanted temporary.Wanted) {
 	for _, m := range t.queue.front {
 		waitsToStart := m.Status == step.Pending
 		for key, brokers := range t.settingsOf(m) {
-			if _, isRate := key.Broker(); isRate {
-				uses.add(key, t.keepsRate(m))
-			}
 			wanted[key] = temporary.Want{
 				Brokers: state.Union(wanted[key].Brokers, brokers...),
 				Awaited: wanted[key].Awaited || waitsToStart,
 			}
 		}
 	}
-	t.keepWhileInUse(wanted)
+}
+
+// requestValues puts the values of the throttled replica lists and of the rates into wanted.
+func (t *throttles) requestValues(wanted temporary.Wanted, values map[temporary.Key]string) {
 	for key, value := range values {
 		w := wanted[key]
 		w.Value = value
 		w.Steered = key.Type == state.BrokerResource && t.isSteered(value)
 		wanted[key] = w
 	}
-	t.keepEarlierRates(wanted, uses)
-	t.asked = values
-	if t.session.Pause != nil {
-		t.slowForPause(wanted)
+}
+
+// usesOfRates returns which kinds of copy use each rate of the listed moves.
+func (t *throttles) usesOfRates() rateUses {
+	uses := rateUses{}
+	for _, m := range t.queue.front {
+		for key := range t.settingsOf(m) {
+			if _, isRate := key.Broker(); isRate {
+				uses.add(key, t.keepsRate(m))
+			}
+		}
 	}
+	return uses
 }
 
 // keepWhileInUse prevents the restoring of throttles that a move needs now, or will need when it starts.
@@ -302,7 +354,9 @@ func (t *throttles) keepWhileInUse(wanted temporary.Wanted) {
 		}
 		involved := slices.Concat(m.sources, m.receivers)
 		if t.isCopyingUnlisted(m) {
-			wanted.Keep(ThrottleKeys(m.Topic, involved)...) // Keep the lists too, which an earlier run has set.
+			// This round has not listed the copy, but the topic's existing lists may still throttle it. So keep both
+			// the lists and the rates.
+			wanted.Keep(ThrottleKeys(m.Topic, involved)...)
 		} else {
 			brokers = state.Union(brokers, involved...)
 		}
@@ -323,9 +377,12 @@ func (t *throttles) repeatAwaitedRates(values map[temporary.Key]string) {
 			continue
 		}
 		for key, brokers := range t.settingsOf(m) {
-			_, isRate := key.Broker()
-			if isRate && t.needsSteadyRate(m, key, brokers) && !isCut(t.asked[key], values[key]) {
-				values[key] = t.asked[key]
+			if _, isRate := key.Broker(); !isRate {
+				continue
+			}
+			lastRate, newRate := t.asked[key], values[key]
+			if t.needsSteadyRate(m, key, brokers) && !isCut(lastRate, newRate) {
+				values[key] = lastRate
 			}
 		}
 	}
@@ -333,7 +390,7 @@ func (t *throttles) repeatAwaitedRates(values map[temporary.Key]string) {
 
 // needsSteadyRate reports whether a pending move can start only if a rate keeps its last requested value.
 func (t *throttles) needsSteadyRate(m *move, key temporary.Key, brokers []state.BrokerID) bool {
-	if t.isUnconfirmed(key, t.asked[key], brokers...) {
+	if t.isRateUnconfirmed(key, t.asked[key], brokers...) {
 		return true
 	}
 	// A move needs all of its rates confirmed in the same round. Brokers that are behind confirm each change late. So
@@ -342,17 +399,21 @@ func (t *throttles) needsSteadyRate(m *move, key temporary.Key, brokers []state.
 	return brokersAreBehind && t.asked[key] != ""
 }
 
-// isUnconfirmed reports whether a rate was requested, but the brokers have not confirmed it yet. Callers
+// isRateUnconfirmed reports whether a rate was requested, but the brokers have not confirmed it yet. Callers
 // keep such a rate unchanged while a move waits for it. A rate that changed in every round would never be
 // confirmed.
-func (t *throttles) isUnconfirmed(key temporary.Key, asked string, brokers ...state.BrokerID) bool {
+func (t *throttles) isRateUnconfirmed(key temporary.Key, asked string, brokers ...state.BrokerID) bool {
 	return asked != "" && !t.settings.InPlace(key, asked, brokers...)
 }
 
 // isCut reports whether a rate is at least a tenth lower than the previous one. Producers need such a cut at once, even
 // if a move then has to wait for its confirmation.
 func isCut(previous, next string) bool {
-	return next != "" && topicconfig.IntValue(next) <= topicconfig.IntValue(previous)/10*9
+	if next == "" {
+		return false
+	}
+	nineTenths := topicconfig.IntValue(previous) / 10 * 9
+	return topicconfig.IntValue(next) <= nineTenths
 }
 
 // isSteered reports whether a rate differs from the configured throttle.

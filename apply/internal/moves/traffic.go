@@ -16,54 +16,60 @@ type writeMeter struct {
 
 	// log is the last reading.
 	log state.LogReading
-	// last is the rate in the window that ended with that reading.
-	last state.Rate
-	// since is the time of the run's first reading. Once the copy has started, it is the time of the first
-	// reading during the copy.
+	// previousRate is the rate that addReading compares the next window with.
+	previousRate state.Rate
+	// since is the time of the last reading at which the windows started over; see startsOver.
 	since time.Time
-	// duringCopy is true if the last reading was taken during the copy.
-	duringCopy bool
+	// wasCopying is true if the last reading was taken during the copy.
+	wasCopying bool
 }
 
 // isDue reports whether it is time for the next reading.
 func (w *writeMeter) isDue(now time.Time, copying bool) bool {
-	window := now.Sub(w.since) / 2 // The windows grow with the time that has passed.
+	if w.startsOver(copying) {
+		return true
+	}
+	// Each window is as long as all earlier windows together. A reading 4s after w.since makes the next due at 8s.
+	window := now.Sub(w.since) / 2
 	if copying {
 		window = min(window, trafficWindow)
 	}
-	return w.startsOver(copying) || now.Sub(w.log.At) >= window
+	return now.Sub(w.log.At) >= window
 }
 
 // startsOver reports whether the windows become short again: at the first reading, and when a copy starts or stops.
 func (w *writeMeter) startsOver(copying bool) bool {
-	return w.since.IsZero() || copying != w.duringCopy
+	return w.since.IsZero() || copying != w.wasCopying
 }
 
 // addReading ends a window, and updates writeRate from the last two windows.
 //
-// Before the copy, the lower of their rates counts, so that a burst that is over does not raise the
-// throttle. During the copy, the higher one counts. Offsets can stand still for a while when a follower
-// fails, but the records that are written in that time still have to be copied.
+// Before the copy, the lower of the two rates counts, so that a burst that is over does not raise the throttle.
+//
+// During the copy, the higher rate counts, because one window can show too little. When a follower fails, the latest
+// offset can stand still for a while, although producers keep writing.
 func (w *writeMeter) addReading(log state.LogReading, copying bool) {
 	isFirstReading := w.since.IsZero()
 	if rate := state.WriteRate(w.log, log); rate.Known && !isFirstReading {
-		w.writeRate = rate.BytesPerSecond
 		switch {
-		case w.duringCopy: // The copy was already running when this window began.
-			w.writeRate = max(w.writeRate, w.last.BytesPerSecond)
-		case w.last.Known:
-			w.writeRate = min(w.writeRate, w.last.BytesPerSecond)
+		case w.wasCopying:
+			w.writeRate = max(rate.BytesPerSecond, w.previousRate.BytesPerSecond)
+		case w.previousRate.Known:
+			w.writeRate = min(rate.BytesPerSecond, w.previousRate.BytesPerSecond)
+		default:
+			w.writeRate = rate.BytesPerSecond
 		}
-		w.last = rate
-		if hasCopyJustStarted := copying && !w.duringCopy; hasCopyJustStarted {
-			// The next reading takes the higher of its own rate and w.last. So store the lower rate that was just
-			// chosen. Otherwise a burst before the copy would raise the throttle after all.
-			w.last = state.KnownRate(w.writeRate)
+		hasCopyJustStarted := copying && !w.wasCopying
+		if hasCopyJustStarted {
+			// This window can contain a burst from before the copy. Keep that burst out of the next reading's max.
+			w.previousRate = state.KnownRate(w.writeRate)
+		} else {
+			w.previousRate = rate
 		}
 	}
 	if w.startsOver(copying) {
 		w.since = log.At
 	}
 	w.log = log
-	w.duringCopy = copying
+	w.wasCopying = copying
 }

@@ -62,15 +62,16 @@ func (w *window) refresh() {
 
 // countsTowardLimits reports whether a move takes up one of the places for concurrent moves.
 func (w *window) countsTowardLimits(m *move) bool {
-	// A move of an earlier run does not count if it is being replaced, or is outside -target. See givesWay.
-	if !m.inFlight(w.session.View) || m.givesWay() {
+	// A move of an earlier run does not count if it is being replaced, or is outside -target. See isExemptFromLimits.
+	if !m.inFlight(w.session.View) || m.isExemptFromLimits() {
 		return false
 	}
-	barelyCopies := m.stalled() || isSlowed(w.session, w.job, m.Partition())
-	// Late means that the move waits for brokers that are behind. Once the controller has ended a repair, the next move
-	// need not wait until those brokers show that.
-	isEndedRepair := m.Late && m.IsUrgent()
-	return !barelyCopies && !isEndedRepair
+	barelyCopies := m.stalled() || pauseSlows(w.session, w.job, m.Partition())
+	// An urgent move repairs a partition that refuses writes. If such a move only waits for brokers with stale
+	// metadata, it must not hold up the next move.
+	awaitsStaleBrokers := m.Late
+	isLateRepair := awaitsStaleBrokers && m.IsUrgent()
+	return !barelyCopies && !isLateRepair
 }
 
 // willChangeSpace reports whether moves in progress will change the free space of a broker.
@@ -80,13 +81,14 @@ func (w *window) willChangeSpace(id state.BrokerID) bool {
 	return known && w.changing[i]
 }
 
-// isAdvancing reports whether moves in progress will change the free space of any broker.
-func (w *window) isAdvancing() bool {
+// willChangeAnySpace reports whether moves in progress will change the free space of any broker.
+func (w *window) willChangeAnySpace() bool {
 	w.refresh()
 	return len(w.changing) > 0
 }
 
-// choose returns the candidates that start now. If -max-duration leaves time for none, it marks them as step.TooLong.
+// choose returns the candidates that start now. If -max-duration leaves time for none, it marks them as step.TooLong,
+// and releases the disk space that is kept for them. It also updates NeverFits of each candidate.
 func (w *window) choose(candidates []*move) []*move {
 	if len(candidates) == 0 {
 		return nil
@@ -94,8 +96,8 @@ func (w *window) choose(candidates []*move) []*move {
 	w.refresh()
 	s := w.schedule
 	s.LeaderChanges = w.leaderChanges.Left(w.session.View.At)
-	s.Seconds = w.session.TimeLeft().Seconds() // With -max-duration, it stays above 0 even after the deadline.
-	hasDeadline := s.Seconds > 0
+	s.SecondsLeft = w.session.TimeLeft().Seconds()
+	hasDeadline := w.session.MaxDuration != 0
 	if hasDeadline {
 		// Among equally urgent moves, those that may miss the deadline come last.
 		candidates = slices.SortedStableFunc(slices.Values(candidates), func(a, b *move) int {
@@ -106,13 +108,14 @@ func (w *window) choose(candidates []*move) []*move {
 
 	// If no move is running and leaders can still change, then only -max-duration can be the reason why no
 	// candidate was chosen.
-	nothingInTheWay := len(w.changing) == 0 && s.LeaderChanges > 0
+	noMoveIsRunning := len(w.changing) == 0 // Each move that counts toward the limits marks its brokers.
+	nothingInTheWay := noMoveIsRunning && s.LeaderChanges > 0
 	outOfTime := hasDeadline && len(chosenIndexes) == 0 && nothingInTheWay
 	for _, m := range candidates {
 		m.SetTurnIf(outOfTime, step.TooLong)
 		m.NeverFits = outOfTime && !s.EndsWithin(&m.remaining, w.session.MaxDuration.Seconds())
 		if outOfTime {
-			m.diskTurn = 0 // Stop keeping disk space for this move, so that shorter copies can use the space.
+			m.diskTurn = 0 // The move does not start, so stop keeping disk space for it.
 		}
 	}
 	slices.Sort(chosenIndexes)

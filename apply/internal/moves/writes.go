@@ -53,9 +53,13 @@ func (g *writeGuard) needsMinISRHold(m *move) bool {
 	if g.stopsWrites(m, usualMinISR) {
 		return true
 	}
-	// A partition that already refuses writes also gains from a hold: writes then resume as soon as its old replicas
-	// come back. But its move is a repair, so it starts without the hold if the hold is blocked.
-	return raisesEffectiveMinISR(m, usualMinISR) && g.holdGate(m) == nil
+	if !raisesEffectiveMinISR(m, usualMinISR) {
+		return false
+	}
+	// The move raises the effective min ISR without stopping writes, so the partition already refuses writes. With a
+	// hold, writes resume as soon as the old replicas are back. But a blocked hold must not delay this repair.
+	isHoldPossible := g.holdGate(m) == nil
+	return isHoldPossible
 }
 
 // raisesEffectiveMinISR reports whether writes need more replicas in sync as soon as a move starts. For example, with a
@@ -83,6 +87,7 @@ func (g *writeGuard) stopsWrites(m *move, minISR int) bool {
 	return !g.session.View.Writable(during, minISR) || !g.session.View.Writable(after, minISR)
 }
 
+// gate returns a blocker if a move needs a hold that is blocked, or if the move is listed in g.unsafe.
 func (g *writeGuard) gate(m *move) *event.Blocker {
 	if !g.needsMinISRHold(m) {
 		return g.unsafe[m]
@@ -90,7 +95,7 @@ func (g *writeGuard) gate(m *move) *event.Blocker {
 	return cmp.Or(g.holdGate(m), g.unsafe[m])
 }
 
-// prepare marks the holds that the chosen moves need. The method temporary then requests them.
+// prepare marks the holds that the chosen moves need. [writeGuard.temporary] then requests them.
 func (g *writeGuard) prepare(moves []*move) {
 	for _, m := range lists.Filter(moves, g.needsMinISRHold) {
 		g.holding[m.Topic] = true
@@ -125,16 +130,17 @@ func (g *writeGuard) askLeaders(moves []*move) error {
 	}
 	shown, err := g.session.ReadConfigs(slices.Collect(maps.Keys(leaders)), leaders)
 	for _, m := range moves {
-		minISR := shown[temporary.MinISRKey(m.Topic)]
-		hasLeaderAnswered := slices.Contains(minISR.Brokers, g.session.View.Leader(m.Partition()))
-		isKnown := minISR.Number() != 0
+		reading := shown[temporary.MinISRKey(m.Topic)]
+		hasLeaderAnswered := slices.Contains(reading.Brokers, g.session.View.Leader(m.Partition()))
+		minISR := reading.Number()
+		isKnown := minISR != 0
 		switch {
 		case !isKnown, !hasLeaderAnswered:
 			g.unsafe[m] = health.MinISRUnknown(m.Topic)
-		case g.stopsWrites(m, minISR.Number()):
+		case g.stopsWrites(m, minISR):
 			const advice = "Plan again: the cluster has changed."
 			g.unsafe[m] = event.PartitionBlocker("writable", m.Partition(), event.NoBroker, advice,
-				"its move would stop writes with acks=all, because min.insync.replicas is %d", minISR.Number())
+				"its move would stop writes with acks=all, because min.insync.replicas is %d", minISR)
 		default:
 			delete(g.unsafe, m)
 		}
@@ -151,7 +157,7 @@ func (g *writeGuard) heldValue(topic string) string {
 func (g *writeGuard) temporary(wanted temporary.Wanted, q *queue) {
 	moves := q.all()
 	if len(g.job.MinISRHolds) == 0 {
-		// With no hold to request, only the moves in flight matter. q.front has all of them, and is faster to scan.
+		// The plan has no holds, so only the moves in flight matter. These are all in the short front part of the queue.
 		moves = slices.Values(q.front)
 	}
 	for m := range moves {
@@ -172,7 +178,9 @@ func (g *writeGuard) couldStartSoon(m *move) bool {
 	if m.Status != step.Pending || m.Blocked() || g.session.Stopping {
 		return false
 	}
-	// If the write guard's own gate is open, then another gate has postponed the move. A hold would not help it.
-	isPostponedByOtherGate := m.Postponed && g.gate(m) == nil
-	return !isPostponedByOtherGate
+	if m.Postponed {
+		// A hold helps only if the write guard is what blocks the move.
+		return g.gate(m) != nil
+	}
+	return true
 }

@@ -10,9 +10,9 @@ import (
 // Cluster is the interface through which apply reads and changes a Kafka cluster. Package state/kafka
 // implements it. Every answer is fresh, and never comes from a client's cache.
 //
-// A method that takes several items returns one error per item, in the same order. That error is nil on
-// success, or a *state.Error with Kafka's answer. The method's last result is set only if the request as a
-// whole has failed. A write that got no answer may still have been carried out.
+// A result of type []error has one error per item of the request, in the same order. That error is nil on
+// success, or a *state.Error with Kafka's answer. If a single error follows the list, it is set only if the request
+// as a whole has failed. A write that got no answer may still have been carried out.
 type Cluster interface {
 	delay.Cluster
 
@@ -52,8 +52,8 @@ type Cluster interface {
 	Access(ctx context.Context) (*state.Access, error)
 	// ACLsFrom reads the ACLs that one broker enforces, sorted.
 	ACLsFrom(ctx context.Context, broker state.BrokerID) ([]state.ACL, error)
-	// AddValues reads the plain values of the given kinds, such as quotas, into a snapshot. If a kind
-	// cannot be read, the snapshot says why.
+	// AddValues reads the plain values of the given kinds into a snapshot. A plain value is a setting that is only a
+	// key with a value, such as a quota. If a kind cannot be read, the snapshot says why.
 	AddValues(ctx context.Context, s *state.Snapshot, kinds []*state.ValueKind) error
 	// ValuesFrom reads the plain values of a kind as one broker shows them, by entity and key. The map is
 	// nil only if there is an error.

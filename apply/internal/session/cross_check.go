@@ -56,12 +56,12 @@ func confirmedTopics(s *Session, topics []string) map[string]bool {
 	return confirmed
 }
 
-// contradictsISRs reports whether a broker's answer about a topic contradicts the view. It does so if a
-// partition has an ISR that is neither full nor the same as in the view.
+// contradictsISRs reports whether a broker's answer about a topic contradicts the view. To agree with the view,
+// each partition in the answer must have all replicas in sync, or the same ISR as in the view.
 //
-// Even a larger ISR can contradict the view. Take the replicas [1 2 3], a min ISR of 2, and a task that raises the min
-// ISR to 3. The view shows the ISR [1]. Writes seem to fail already, so a gate may let the task pass. But the answer
-// shows the ISR [1 2]. Writes do work, and the task would stop them.
+// An ISR that has only grown is not enough. For example, a task raises the min ISR of the replicas [1 2 3] from 2 to 3:
+//   - The view shows the ISR [1]. Writes seem to fail already, so a gate may let the task pass.
+//   - The answer shows the ISR [1 2]. Writes do work, and the task would stop them.
 //
 // A different topic id or number of partitions is also a contradiction, because the gates have not checked
 // partitions that the view lacks.

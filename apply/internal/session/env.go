@@ -7,8 +7,9 @@ import (
 	"ballast/apply/journal"
 )
 
-// Env has what every command of package apply needs from its caller. The comment of apply.Env repeats
-// the fields, because go doc does not show them for an alias.
+// Env has what every command of package apply needs from its caller.
+//
+// If you change a field, also update the comment of the alias apply.Env, which lists the fields for go doc.
 type Env struct {
 	Cluster Cluster
 	// Journal does not have to be locked yet. A command that writes takes the lock, and leaves it to the

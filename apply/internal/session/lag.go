@@ -12,7 +12,7 @@ import (
 )
 
 // The controller accepts a write at once, but each broker shows it in its own time. A broker that is late is
-// called behind. This file has the common code for waiting for such brokers. Each wait lasts up to state.LagTimeout.
+// called behind. This file has the common code for waiting for such brokers. No wait exceeds state.LagTimeout.
 
 const (
 	// LateAfter is how long brokers can take to show a write before they count as behind.
@@ -26,8 +26,8 @@ const (
 type LagReporter struct{ began, reported time.Time }
 
 // Report notes that the wait goes on. It emits an event once the wait has lasted for LateAfter, and repeats that every
-// RepeatEvery. The argument what names the writes that the brokers do not show.
-func (r *LagReporter) Report(s *Session, what string) {
+// RepeatEvery. The argument missingWrites names the writes that the brokers do not show.
+func (r *LagReporter) Report(s *Session, missingWrites string) {
 	now := s.Clock.Now()
 	if r.began.IsZero() {
 		r.began = now
@@ -36,7 +36,7 @@ func (r *LagReporter) Report(s *Session, what string) {
 		return
 	}
 	r.reported = now
-	blocker := event.MetadataBlocker(nil, what)
+	blocker := event.MetadataBlocker(nil, missingWrites)
 	blocker.Seconds = now.Sub(r.began).Seconds()
 	s.Emit(event.Event{
 		Kind:     event.GateWaiting,
@@ -98,7 +98,8 @@ func (s *Session) noteRunningMoves(v *View) {
 	for tp, p := range v.Partitions {
 		if len(p.Adding) > 0 && !v.Ending[tp] {
 			running := plans.Move{Topic: tp.Topic, Partition: tp.Partition, After: p.Target()}
-			running.Before = state.Union(state.Without(p.Replicas, p.Adding), p.Removing...)
+			notAdded := state.Without(p.Replicas, p.Adding)
+			running.Before = state.Union(notAdded, p.Removing...) // A replica in both Adding and Removing counts as old.
 			s.noteMove(running, state.LagTimeout)
 		}
 	}
@@ -107,6 +108,7 @@ func (s *Session) noteRunningMoves(v *View) {
 // markEndingMoves corrects the view for moves that have just ended. The controller no longer lists such a move, but a
 // broker's metadata can still show the state before its end. The new replicas would then look like ordinary replicas
 // that are out of sync. So the view shows the move as in progress, and marks it in View.Ending.
+// It also keeps s.recentMoves up to date.
 func (s *Session) markEndingMoves(previous *View) {
 	v := s.View
 	hasExpired := func(_ state.TopicPartition, m recentMove) bool { return !v.At.Before(m.until) }
@@ -122,7 +124,8 @@ func (s *Session) markEndingMoves(previous *View) {
 		if !looksRunning {
 			continue
 		}
-		if len(m.removed) == 0 && state.CountWithout(m.added, p.ISR) == 0 {
+		addedAreInSync := state.CountWithout(m.added, p.ISR) == 0
+		if len(m.removed) == 0 && addedAreInSync {
 			delete(s.recentMoves, tp) // The move only adds replicas, and they are in sync. So the metadata shows its end.
 			continue
 		}
@@ -147,14 +150,15 @@ func (s *Session) markEndingMoves(previous *View) {
 func (s *Session) MayUndoMove(tp state.TopicPartition, replicas []state.BrokerID) bool {
 	p := s.View.Partition(tp)
 	if p == nil || p.InFlight() {
-		// A move that the controller lists is up to date, so only a move that has already ended is a reason to wait.
-		showsEndedMoveAsRunning := s.View.Ending[tp]
-		return showsEndedMoveAsRunning
+		// The controller's list of running moves is never stale. So wait only if the move is not from that list, but was
+		// put into the view by markEndingMoves.
+		return s.View.Ending[tp]
 	}
 	placed := s.Recorded.Placements[tp] // This is where ballast has last put the partition.
-	// If neither the controller nor a broker shows a move that got no answer, its request was most likely lost. That
-	// must not hold up a demotion or a repair for minutes.
-	if placed.Unanswered && s.View.At.Sub(placed.At) >= MetadataGracePeriod {
+	// The controller lists no move here. So if ballast's last request is still unanswered after the grace period, the
+	// request was most likely lost. A lost request must not hold up a demotion or a repair for minutes.
+	seemsLost := placed.Unanswered && s.View.At.Sub(placed.At) >= MetadataGracePeriod
+	if seemsLost {
 		return false
 	}
 	viewShowsPlacement := state.SameSet(p.Replicas, placed.Replicas)

@@ -49,7 +49,8 @@ func (s *Session) Preempt() error {
 // PreemptedBy returns the command that has asked this one to stop, or nil.
 func (s *Session) PreemptedBy() *journal.Holder { return s.preemptedBy.Load() }
 
-// lockAndRead calls waitForLock, and then reads the journal.
+// lockAndRead calls waitForLock, and then reads the journal. The argument warning is a format string for the
+// journal's name and the lock's holder.
 func (s *Session) lockAndRead(take func(context.Context, journal.Holder) error, warning string) (err error) {
 	if err := s.waitForLock(take, warning); err != nil {
 		return err
@@ -64,7 +65,8 @@ func (s *Session) lockAndRead(take func(context.Context, journal.Holder) error, 
 // waitForLock calls take until it succeeds or LockTimeout has passed. It warns once about each holder that it waits
 // for. The argument warning is a format string with two verbs: the journal's name, and then the holder.
 func (s *Session) waitForLock(take func(context.Context, journal.Holder) error, warning string) error {
-	defer waits.Begin(s.Ctx, "the lock of "+s.Journal.Name())()
+	endWait := waits.Begin(s.Ctx, "the lock of "+s.Journal.Name())
+	defer endWait()
 	var reported journal.Holder
 	for {
 		err := take(s.ReadCtx, s.Holder)
@@ -81,7 +83,7 @@ func (s *Session) waitForLock(take func(context.Context, journal.Holder) error, 
 			reported = held.Holder
 			s.Warn(warning, s.Journal.Name(), held.Holder)
 		}
-		_ = s.Sleep(lockPoll) // The next iteration notices if the run must stop.
+		_ = s.Sleep(lockPoll) // The next iteration notices if ReadCtx has ended.
 	}
 }
 

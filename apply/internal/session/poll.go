@@ -1,7 +1,6 @@
 package session
 
 import (
-	"cmp"
 	"time"
 
 	"ballast/config"
@@ -23,7 +22,7 @@ type Poller struct {
 
 	// foresee returns the time until the simulated cluster changes next. See apply.Options.Foresee.
 	foresee func() time.Duration
-	// firstJump is how far the rehearsal can jump ahead even right after a change.
+	// firstJump limits a jump right after a change. Later, a jump can be as long as the time since that change.
 	firstJump time.Duration
 	// longestJump is short enough for a stalled copy to be noticed in time.
 	longestJump time.Duration
@@ -71,7 +70,7 @@ func NewPoller(v *View, p *plans.Plan, foresee func() time.Duration) *Poller {
 func (p *Poller) isRehearsal() bool { return p.foresee != nil }
 
 // Next returns how long to wait before the next round. The argument changed is when something last
-// happened in the run. The longer ago that is, the longer the wait.
+// happened in the run. The longer ago that is, the longer the wait. Each call counts as one round.
 func (p *Poller) Next(now, changed time.Time) time.Duration {
 	quiet := now.Sub(changed)
 	// The wait has an upper limit. The limit is higher if reads are slow, or if a rehearsal is idle.
@@ -83,7 +82,8 @@ func (p *Poller) Next(now, changed time.Time) time.Duration {
 		wait = max(wait, p.jump(quiet))
 	}
 
-	// This is a token bucket. Each round costs one Interval, and up to burstRounds can be saved up.
+	// Each round moves budgetUsedUntil forward by one Interval, and the next round waits for that time. In a quiet
+	// period, budgetUsedUntil falls behind now by at most burstRounds intervals, which allows a burst of rounds.
 	oldestSaved := now.Add(-burstRounds * p.Interval)
 	p.budgetUsedUntil = Latest(p.budgetUsedUntil, oldestSaved).Add(p.Interval)
 	return max(wait, p.budgetUsedUntil.Sub(now))
@@ -109,19 +109,22 @@ func (p *Poller) Hurry(wait time.Duration, wroteSettings bool, untilElections ti
 	if !p.isRehearsal() {
 		return wait
 	}
-	shortened := cmp.Or(untilElections, wait)
+	earliest := wait
+	if untilElections != 0 {
+		earliest = untilElections
+	}
 	// Add an early round to confirm the settings that this round has written. An added round never adds another one.
 	hasLongRounds := p.Interval > 2*LongestWait
-	isInAddedRound := p.addedRound
-	p.addedRound = wroteSettings && hasLongRounds && !isInAddedRound
-	if p.addedRound {
-		shortened = LongestWait
+	addsRound := wroteSettings && hasLongRounds && !p.addedRound
+	p.addedRound = addsRound
+	if addsRound {
+		earliest = LongestWait
 	}
-	if shortened >= wait {
+	if earliest >= wait {
 		return wait
 	}
 	p.budgetUsedUntil = p.budgetUsedUntil.Add(-p.Interval) // The early round does not count against the budget.
-	return shortened
+	return earliest
 }
 
 // Rounds returns how long n rounds take at least. That grows with the size of the cluster, so callers use it as the

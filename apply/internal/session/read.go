@@ -87,23 +87,27 @@ func (s *Session) SnapshotOf(topics []string) (*state.Snapshot, error) {
 		if last, err = s.Cluster.Snapshot(ctx); err != nil {
 			return err
 		}
-		hasSizes := slices.ContainsFunc(last.Brokers, func(b state.Broker) bool { return b.LogDirs != nil })
-		// A retry cannot bring the size if no broker reports sizes, or if a partition has no leader.
-		hasAllLeaders := func(t *state.Topic) bool { return t.FirstLeaderless() < 0 }
-		sizeIsLate := func(t *state.Topic) bool { return hasSizes && !t.Size().Known && hasAllLeaders(t) }
-		for _, name := range topics {
-			t := last.Topic(name)
-			if t == nil || t.Config == nil || sizeIsLate(t) {
-				return fmt.Errorf("the brokers do not show all of topic %q", name)
-			}
-		}
-		return nil
+		return checkTopicsAreComplete(last, topics)
 	})
-	// A failed read sets last to nil. So if last is set, the read has worked, and at most details of a topic are missing.
-	if last != nil {
-		return last, s.StopReason()
+	if lastReadFailed := last == nil; lastReadFailed {
+		return nil, err
 	}
-	return nil, err
+	return last, s.StopReason() // An incomplete topic is a reason to retry, but not to fail.
+}
+
+// checkTopicsAreComplete returns an error if a snapshot lacks one of the topics, its configs or its size.
+// A missing size is accepted if no broker reports sizes, or if a partition has no leader. A retry would not help then.
+func checkTopicsAreComplete(snap *state.Snapshot, topics []string) error {
+	hasSizes := slices.ContainsFunc(snap.Brokers, func(b state.Broker) bool { return b.LogDirs != nil })
+	hasAllLeaders := func(t *state.Topic) bool { return t.FirstLeaderless() < 0 }
+	sizeIsLate := func(t *state.Topic) bool { return hasSizes && !t.Size().Known && hasAllLeaders(t) }
+	for _, name := range topics {
+		t := snap.Topic(name)
+		if t == nil || t.Config == nil || sizeIsLate(t) {
+			return fmt.Errorf("the brokers do not show all of topic %q", name)
+		}
+	}
+	return nil
 }
 
 // Reading is the value of one config, combined from the answers of several brokers. It is Known if at
@@ -133,8 +137,8 @@ func (r Reading) add(from state.BrokerID, key temporary.Key, configs map[string]
 	switch {
 	case len(r.Brokers) == 0: // This is the first answer.
 		r.Observed = seen
-	case r.IsDisputed(), !agrees:
-		r.Observed = temporary.Observed{}
+	case r.IsDisputed() || !agrees: // Once two answers differ, the value stays unknown.
+		r.Observed = temporary.Observed{Known: false}
 	case topicconfig.IntValue(seen.Effective.Value) > r.Number():
 		// Brokers can have different defaults. For the min ISR, the highest one is the safe choice.
 		r.Effective = seen.Effective
@@ -166,18 +170,18 @@ func (s *Session) ReadConfigs(
 			configs, errs := s.Cluster.ConfigsFrom(s.ReadCtx, id, resources, names)
 			mu.Lock()
 			defer mu.Unlock()
-			// The keys are sorted by resource, so each key belongs to resources[i] or to the resource after it.
-			i := 0
+			indexOf := map[state.ConfigResource]int{}
+			for i, resource := range resources {
+				indexOf[resource] = i
+			}
 			for _, key := range brokerKeys {
-				if resources[i] != key.Resource() {
-					i++
-				}
+				i := indexOf[key.Resource()]
 				readings[key] = readings[key].add(id, key, configs[i], errs[i])
 			}
 			return nil
 		})
 	}
-	s.configReads++ // This is the seed of SomeBrokers, which now makes a new choice.
+	s.brokerChoiceSeed++ // The next read can then ask other brokers.
 	return readings, cmp.Or(readers.Wait(), s.StopReason())
 }
 
@@ -212,7 +216,7 @@ const (
 // broker that lags can neither mislead a run nor block it for long.
 func (s *Session) SomeBrokers() []state.BrokerID {
 	live := s.View.LiveBrokers()
-	random := rand.New(rand.NewPCG(s.configReads, 0))
+	random := rand.New(rand.NewPCG(s.brokerChoiceSeed, 0))
 	random.Shuffle(len(live), reflect.Swapper(live))
 	return live[:min(len(live), brokersPerRead)]
 }

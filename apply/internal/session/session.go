@@ -39,12 +39,12 @@ type Session struct {
 	Wrote bool
 	// metadata is what Observe has read last. Unlike View, it never has sizes or configs.
 	metadata *state.Snapshot
-	// configReads counts the calls of ReadConfigs. It seeds the choice of SomeBrokers.
-	configReads uint64
+	// brokerChoiceSeed decides which brokers SomeBrokers returns. ReadConfigs changes it after each read.
+	brokerChoiceSeed uint64
 	// recentMoves has the moves that brokers can still show as running. See lag.go.
 	recentMoves map[state.TopicPartition]recentMove
 
-	// Pause is the pause that this command obeys, or nil. The command keeps obeying a pause that expires.
+	// Pause is the pause that this command obeys, or nil. The pause's expiry does not reset this field.
 	Pause *journal.Pause
 	// preemptedBy is the command that has asked this one to stop, or nil.
 	preemptedBy atomic.Pointer[journal.Holder]
@@ -54,6 +54,7 @@ type Session struct {
 	// Stopping is true once the run is ending, and starts no more tasks.
 	Stopping bool
 
+	// AllowCleanUp replaces ReadCtx and writeCtx after the first signal.
 	Ctx       context.Context // It ends with the second signal.
 	ReadCtx   context.Context // It ends with the first signal.
 	writeCtx  context.Context // It ends writeGrace after ReadCtx.
@@ -162,6 +163,7 @@ func (s *Session) LimitTo(maxDuration time.Duration, work func() error) error {
 
 // AllowCleanUp lets an interrupted session read and write for another writeGrace, so that it can restore
 // its temporary settings. Call the returned function afterwards.
+// It replaces ReadCtx and writeCtx, so StopReason does not report the interruption during that time.
 // A request that is still unanswered at the end can reach Kafka after the process has exited.
 func (s *Session) AllowCleanUp() (done func()) {
 	if s.ReadCtx.Err() == nil {
@@ -210,8 +212,10 @@ func (s *Session) RecordMoves(kind journal.Kind, moves []plans.Move) error {
 	return s.Record(journal.Record{Kind: kind, Moves: moves})
 }
 
-// RecordLost records that moves are over without completing a task of the plan. The moves that the view shows as
-// finished get a record of their own, so that the journal knows the replicas of their partitions.
+// RecordLost records moves as lost. A lost move is over, but has completed no task of the plan.
+//
+// The partition of a lost move can still have reached the move's target. Such moves get a separate record with
+// Arrived set, so that the journal knows where their replicas are.
 func (s *Session) RecordLost(moves []plans.Move) error {
 	hasArrived := func(m plans.Move) bool {
 		p := s.View.Partition(m.Key())
@@ -299,25 +303,26 @@ func (s *Session) sendItems(n int, send func(ctx context.Context) ([]error, erro
 	if gotSecondSignal := s.Ctx.Err() != nil; gotSecondSignal {
 		return nil, errInterrupted // The next run finds out whether the write was carried out.
 	}
-	// A write can consist of several requests. If only some of them were refused, keep the results of
-	// the items, so that those that succeeded do not count as refused.
+	// A write can consist of several requests. If Kafka has refused one of them, the others may have succeeded.
+	// The errors of the items then tell which items were refused.
 	wasRefused := OutcomeOf(requestErr) != Unanswered
 	hasItemErrors := len(errs) == n && errors.Join(errs...) != nil
 	if wasRefused && hasItemErrors {
 		return errs, nil
 	}
+	// The request got no answer, or the items have no errors of their own. Each item gets the request's error.
 	return slices.Repeat([]error{requestErr}, n), nil
 }
 
 // answerTo returns the journal's form of the errors of a write.
 func answerTo(seq int64, errs []error) *journal.Answer {
-	a := &journal.Answer{Write: seq, Refused: map[int]string{}, Unknown: map[int]string{}}
+	a := &journal.Answer{Write: seq, Refused: map[int]string{}, Unanswered: map[int]string{}}
 	for i, e := range errs {
 		switch OutcomeOf(e) {
 		case Rejected, Retriable:
 			a.Refused[i] = e.Error()
 		case Unanswered:
-			a.Unknown[i] = e.Error()
+			a.Unanswered[i] = e.Error()
 		case Accepted:
 		}
 	}

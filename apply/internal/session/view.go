@@ -20,7 +20,7 @@ type View struct {
 	// Unconfirmed marks the topics that are missing from the metadata, but whose deletion no broker has
 	// confirmed. The view shows them as they were last seen.
 	Unconfirmed map[string]bool
-	// Inherited has the new replicas that a move has taken over from the running move that it replaced. Kafka no
+	// Inherited has the replicas that an earlier move began to add, and that the current move still needs. Kafka no
 	// longer lists these replicas as being added, but the view does. So they keep their throttle and disk space, and
 	// gates do not count them as out of sync. See plans.RunningMove.Inherited.
 	Inherited map[state.TopicPartition][]state.BrokerID

@@ -15,31 +15,41 @@ import (
 // Three values of a setting appear here. The wanted value (v.Value) is what tasks need now. The latest value (v.latest)
 // is the last wanted value that Kafka has accepted. The prior value (record.Prior) is from before ballast's writes.
 
-// IsAccepted reports whether Kafka has accepted the wanted value, and the given brokers are only late to show it.
-// A move need not wait for such a throttle. With KRaft, a broker applies the metadata log in order, so it has the
-// throttle before it learns of the move.
-func (s *Settings) IsAccepted(key temporary.Key, value string, brokers ...state.BrokerID) bool {
+// IsOnlyLate reports whether Kafka has accepted the wanted value, and the given brokers are only late to show it.
+// An urgent move need not wait for such a throttle. With KRaft, a broker applies the metadata log in order, so it has
+// the throttle before it learns of the move.
+func (s *Settings) IsOnlyLate(key temporary.Key, value string, brokers ...state.BrokerID) bool {
 	v := s.inUse[key]
 	isLatestWrite := v != nil && v.Value == value && v.latest == value
 	if !isLatestWrite || v.blocker != nil || v.lost {
 		return false
 	}
-	return s.isLatestOverdue(v) && s.mayBeBehind(v, s.session.View.Live(brokers))
+	return s.isInLagWindow(v) && v.hasAnswersFrom(s.session.View.Live(brokers))
+}
+
+// isInLagWindow reports whether brokers that do not show the latest value count as behind. That depends on how long
+// ago Kafka accepted the value:
+//
+//   - Before session.LateAfter, the delay is normal.
+//   - From then on, the brokers count as behind. This is the lag window.
+//   - The window ends when lag can no longer explain the delay. See isLatestRecent.
+func (s *Settings) isInLagWindow(v *wantedValue) bool {
+	isPastNormalDelay := s.session.View.At.Sub(v.latestAt) >= session.LateAfter
+	return isPastNormalDelay && s.isLatestRecent(v)
 }
 
 // mayBeBehind reports whether lag can explain why the given brokers have not confirmed a value.
 func (s *Settings) mayBeBehind(v *wantedValue, unconfirmed []state.BrokerID) bool {
-	allAnswer := state.CountWithout(unconfirmed, v.reading.Brokers) == 0
-	return allAnswer && s.isLatestRecent(v)
+	return v.hasAnswersFrom(unconfirmed) && s.isLatestRecent(v)
 }
 
-// isLatestOverdue reports whether brokers that keep up would show the latest value by now.
-func (s *Settings) isLatestOverdue(v *wantedValue) bool {
-	return s.session.View.At.Sub(v.latestAt) >= session.LateAfter
+// hasAnswersFrom reports whether all given brokers have answered in the last reading.
+func (v *wantedValue) hasAnswersFrom(brokers []state.BrokerID) bool {
+	return state.CountWithout(brokers, v.reading.Brokers) == 0
 }
 
 // isLatestRecent reports whether Kafka has accepted the latest value so recently that brokers which are behind may
-// not show it yet. A value can be both overdue and recent.
+// not show it yet.
 func (s *Settings) isLatestRecent(v *wantedValue) bool {
 	longestLag := max(state.LagTimeout, s.session.Poll.Rounds(8)) // Large clusters are polled less often.
 	return s.session.Clock.Now().Sub(v.latestAt) < longestLag
@@ -48,7 +58,7 @@ func (s *Settings) isLatestRecent(v *wantedValue) bool {
 // lagBlocker returns the blocker for a value that is late.
 func lagBlocker(key temporary.Key, v *wantedValue, unconfirmed []state.BrokerID) *event.Blocker {
 	if v.reading.IsDisputed() {
-		unconfirmed = nil // It is not known which of them are behind.
+		return event.MetadataBlocker(nil, key.String()) // It is not known which brokers are behind, so name none.
 	}
 	return event.MetadataBlocker(unconfirmed, key.String())
 }
@@ -106,8 +116,7 @@ func (s *Settings) replacesLateThrottle(v *wantedValue, record *temporary.Settin
 	}
 	isStillSet := !record.Restored && !v.lost
 	isNewValue := v.Value != v.latest
-	canBeLate := s.isLatestRecent(v) && s.isLatestOverdue(v)
-	return isStillSet && isNewValue && canBeLate
+	return isStillSet && isNewValue && s.isInLagWindow(v)
 }
 
 // forgottenRecord is the record of a setting that this run has restored, and has removed from the journal.
@@ -129,7 +138,8 @@ func (s *Settings) recordFor(key temporary.Key, shown *string) *temporary.Settin
 		return nil
 	}
 	record := s.ours.WithShown(&old.Setting, shown)
-	if record.IsOurs(shown) || state.SameOverride(shown, old.Prior) {
+	explainsShownValue := record.IsOurs(shown) || state.SameOverride(shown, old.Prior)
+	if explainsShownValue {
 		return record
 	}
 	return nil // Somebody else has set the shown value, so the old record does not explain it.
@@ -151,12 +161,13 @@ func (s *Settings) awaitsOwnValue(record temporary.Setting) bool {
 		return false
 	}
 	waited := s.session.Clock.Now().Sub(acceptedAt)
-	if record.Restored {
-		// The value can still appear. Keep the record, so that a later run recognizes the value as ballast's.
-		return waited < state.LagTimeout
+	if !record.Restored {
+		// Delay the restore briefly. Brokers usually show ballast's value in this time, which ends the wait for good.
+		return waited < session.LateAfter
 	}
-	// Delay the restore briefly, to give the run a chance to see the value. That avoids the long wait above.
-	return waited < session.LateAfter
+	// Kafka has accepted the restore, but ballast's value can still appear on a broker that is behind. Keep the record,
+	// so that a later run recognizes the value as ballast's.
+	return waited < state.LagTimeout
 }
 
 // isRestoreLate reports whether Kafka has accepted the restore of a setting, and lag can explain why brokers

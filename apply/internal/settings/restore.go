@@ -29,8 +29,8 @@ func KeysOf(records []temporary.Setting) []temporary.Key {
 
 func isThrottle(record temporary.Setting) bool { return !record.IsMinISR() }
 
-// topicOfMinISR returns the topic of a min ISR setting, and "" for a throttle. session.ConfirmedByOthers lets items
-// without a topic pass, so with this function it checks only the min ISR settings.
+// topicOfMinISR returns the topic of a min ISR setting, and "" for a throttle. It tells
+// session.ConfirmedByOthers which topic's ISRs to check. A throttle needs no such check.
 func topicOfMinISR(record temporary.Setting) string {
 	if record.IsMinISR() {
 		return record.Of
@@ -48,7 +48,7 @@ func (s *Settings) unwanted(wanted temporary.Wanted) []temporary.Setting {
 
 // Unused returns the journal's settings that are not wanted, and can be restored now. It leaves out the
 // throttles of brokers that are down. A later run removes those throttles after the broker has returned.
-// A broker that has just restarted also counts as down, as long as stale metadata shows it as down.
+// The view says which brokers are down. A stale view can miss that a broker has returned.
 func (s *Settings) Unused(wanted temporary.Wanted) []temporary.Setting {
 	return lists.Filter(s.unwanted(wanted), s.reachable)
 }
@@ -166,8 +166,8 @@ func (s *Settings) release(records []temporary.Setting) error {
 		seen := shown[record.Key]
 		isOfDeletedTopic := record.IsOfDeletedTopic(s.topicOf(record.Key))
 		if isOfDeletedTopic {
-			// The topic was created again, and must not get the deleted topic's prior value. Without a prior value,
-			// the restore only removes ballast's value.
+			// The record's topic was deleted, and a new topic has its name. The new topic must not get the old topic's
+			// prior value. Without a prior value, the restore only removes ballast's value.
 			record.Prior = nil
 		}
 		action := s.releaseAction(record, seen)
@@ -200,7 +200,7 @@ func (s *Settings) release(records []temporary.Setting) error {
 
 // writePriorValues sends the restores of the given settings, and notes when to send them again.
 func (s *Settings) writePriorValues(records []temporary.Setting) error {
-	// A min ISR is raised only if two brokers confirm the ISRs that its gate has seen. Throttles always pass.
+	// Raise a topic's min ISR only if two brokers confirm the topic's ISRs in the view. Throttles always pass.
 	records = session.ConfirmedByOthers(s.session, records, topicOfMinISR)
 	errs, err := s.Alter(journal.OpRestore, records, PriorValue)
 	for i, answer := range errs {
@@ -228,14 +228,14 @@ func (s *Settings) reportKept(record temporary.Setting, seen session.Reading) {
 // take effect.
 func (s *Settings) releaseAction(record temporary.Setting, seen session.Reading) temporary.Action {
 	if record.IsOfDeletedTopic(s.topicOf(record.Key)) {
-		return s.releaseOfDeletedTopic(record, seen)
+		return s.actionForDeletedTopic(record, seen)
 	}
 	s.noteShown(record, seen)
 	if s.awaitsOwnValue(record) {
 		return temporary.Wait
 	}
-	// If the topic had no min ISR of its own, the restore makes it inherit one again. Find out which, for the checks
-	// below. If the cluster does not show it now, use the value from before this run lowered it.
+	// If the topic had no min ISR of its own, the restore makes it inherit one again. The checks below need that
+	// inherited value. If the cluster does not show it now, use what the topic inherited before this run.
 	inherited := 0
 	if record.IsMinISR() && record.Prior == nil {
 		inherited = cmp.Or(s.health.InheritedMinISR(record.Of), s.inherited[record.Of])

@@ -39,11 +39,13 @@ type Settings struct {
 	resendRestoreAt map[temporary.Key]time.Time
 	// restoredAt is when Kafka first accepted each setting's restore.
 	restoredAt map[temporary.Key]time.Time
-	// unshown has the settings whose latest value brokers have not shown yet, with the time when Kafka accepted it.
+	// unshown has the settings whose latest write Kafka has accepted, but brokers have not shown yet.
+	// Each time says when Kafka accepted the write.
 	unshown map[temporary.Key]time.Time
-	// forgotten has the settings that this run has restored. Brokers that are behind can still show them: see lag.go.
+	// forgotten has the records that this run has removed from the journal after their restore. They identify
+	// ballast's old values on brokers that are behind. See recordFor.
 	forgotten map[temporary.Key]forgottenRecord
-	// lateRestores lists the settings whose restore the brokers were late to show in the last call of release.
+	// lateRestores lists the restores that Kafka has accepted, but brokers are late to show. Each release refills it.
 	lateRestores []temporary.Key
 	// blockers has the closed gates that prevent the restore of a min ISR.
 	blockers map[temporary.Key]*event.Blocker
@@ -69,7 +71,13 @@ type Settings struct {
 	KeepAll bool
 }
 
-// wantedValue tracks a value that tasks need, from its first write until brokers confirm it.
+// wantedValue tracks a value that tasks need. It goes through these steps:
+//
+//  1. track adds the value to Settings.inUse.
+//  2. compare finds that brokers do not show the value, and set writes it.
+//  3. compare reads the value until brokers confirm it. After resendAt, the write can be repeated.
+//  4. compare reads the confirmed value from time to time. If somebody has changed it, the value is lost.
+//  5. track removes the value once no task needs it, and release restores the setting.
 type wantedValue struct {
 	temporary.Want
 	attempt temporary.Attempt
@@ -82,23 +90,16 @@ type wantedValue struct {
 	// latest is the last wanted value that Kafka has accepted, and latestAt is when Kafka first accepted it.
 	latest   string
 	latestAt time.Time
-	// restoreShowsBy is set if ballast restored the setting shortly before it was wanted again. Until that time,
-	// brokers that are behind can show the prior value because of that restore.
+	// restoreShowsBy matters if ballast restores a setting, and soon sets it again. Until this time, a broker that
+	// is behind can still show the restored value.
 	restoreShowsBy time.Time
 	// since is when the value was first wanted, or was last known to be in place.
 	since time.Time
 	// resendAt is when to write the value again if it is still not visible. It is zero before the first
 	// write.
 	resendAt time.Time
-
-	// The next three fields detect a cluster that accepts a value, but drops it. See noteAccepted and Gate.
-	//
-	// acceptedAt is when the wait for an accepted write began. It is reset once brokers show any value for the config.
-	acceptedAt time.Time
-	// resent is true if acceptedAt is the time of the second write.
-	resent bool
-	// missingAt is when brokers last agreed that the config is not set.
-	missingAt time.Time
+	// absence measures how long the config stays unset after Kafka has accepted the value.
+	absence absenceTimer
 
 	// announce is true if the value was written, and no event has reported that yet.
 	announce bool
@@ -114,6 +115,37 @@ type wantedValue struct {
 	refusedUntil time.Time
 }
 
+// absenceTimer detects a cluster that accepts a value, but drops it. The timer starts when Kafka accepts a write,
+// and stops when brokers show any value for the config.
+type absenceTimer struct {
+	// startedAt is zero while the timer is stopped.
+	startedAt time.Time
+	// restarted is true if a second write has restarted the timer.
+	restarted bool
+	// missingAt is when brokers last agreed that the config is not set.
+	missingAt time.Time
+}
+
+func (t *absenceTimer) isRunning() bool { return !t.startedAt.IsZero() }
+
+func (t *absenceTimer) stop() { t.startedAt = time.Time{} }
+
+// noteAccepted notes that Kafka has accepted a write. The first write starts the timer, and the second restarts it.
+// Later writes change nothing, or the timer would never expire.
+func (t *absenceTimer) noteAccepted(now time.Time) {
+	switch {
+	case !t.isRunning():
+		t.startedAt, t.restarted = now, false
+	case !t.restarted:
+		t.startedAt, t.restarted = now, true
+	}
+}
+
+// exceeds reports whether brokers have lacked the config for longer than limit since the timer started.
+func (t *absenceTimer) exceeds(limit time.Duration) bool {
+	return t.isRunning() && t.missingAt.Sub(t.startedAt) > limit
+}
+
 const (
 	// verifyEvery is how often confirmed values are read again, to notice changes by others.
 	verifyEvery = 5 * time.Second
@@ -122,10 +154,14 @@ const (
 	droppedAfter = 30 * time.Second
 	// releaseEvery is how often unused settings are restored during a run.
 	releaseEvery = time.Second
+	// resendLostAfter is how soon a lost value is written again.
+	resendLostAfter = time.Second
 	// refusedFor is how long a throttle that Kafka has refused is not written again.
 	refusedFor = 5 * time.Minute
 	// restoreTimeout is how long the end of a run waits for its restores, unless brokers are only behind.
 	restoreTimeout = 30 * time.Second
+	// establishTimeout is how long Establish waits for its values, unless brokers are only behind.
+	establishTimeout = 30 * time.Second
 )
 
 // ThrottleGate is the gate of a move that waits for its throttle.
@@ -171,7 +207,7 @@ func (s *Settings) InPlace(key temporary.Key, value string, brokers ...state.Bro
 // Gate returns a blocker if a wanted value cannot be written, or if the given brokers take unusually long
 // to confirm it. During the usual short wait, Gate returns nil, so callers must also check InPlace.
 //
-// The blocker for a long wait is reported under gateName, unless the brokers may only be behind.
+// If lag can explain a long wait, the blocker reports late metadata. Any other long wait is reported under gateName.
 func (s *Settings) Gate(gateName string, key temporary.Key, brokers ...state.BrokerID) *event.Blocker {
 	v := s.inUse[key]
 	if v == nil {
@@ -192,8 +228,7 @@ func (s *Settings) Gate(gateName string, key temporary.Key, brokers ...state.Bro
 	case waited <= usualWait:
 		return nil
 	}
-	// The value counts as dropped if brokers still showed no value at all, long after Kafka had accepted it.
-	isDropped := !v.acceptedAt.IsZero() && v.missingAt.Sub(v.acceptedAt) > s.dropPatience()
+	isDropped := v.absence.exceeds(s.dropPatience())
 	if isDropped {
 		return event.ClusterBlocker(gateName, event.NoBroker, "",
 			"the cluster accepted %s, but does not show it, and may have dropped it. No copy starts without it", key).
@@ -232,11 +267,12 @@ func (s *Settings) Confirm() error {
 func (s *Settings) Reconcile(wanted temporary.Wanted) error {
 	now := s.session.View.At
 	s.track(wanted)
-	verify := now.Sub(s.verifiedAt) >= max(verifyEvery, s.session.Poll.Rounds(8))
-	if verify {
+	scope := onlyUnconfirmed
+	if now.Sub(s.verifiedAt) >= max(verifyEvery, s.session.Poll.Rounds(8)) {
+		scope = alsoConfirmed
 		s.verifiedAt = now
 	}
-	decisions, err := s.compare(verify)
+	decisions, err := s.compare(scope)
 	if err != nil {
 		return err
 	}
@@ -253,7 +289,8 @@ func (s *Settings) Reconcile(wanted temporary.Wanted) error {
 
 // PrepareToStop keeps running copies throttled after the run has ended. It writes the
 // wanted values a last time, which takes moves that never started out of the throttled replica lists. It
-// also puts back throttles that somebody has removed.
+// also puts back throttles that somebody has removed. After a few tries, it gives up without an error.
+// LostThrottles then lists the throttles that are still missing.
 func (s *Settings) PrepareToStop(wanted temporary.Wanted) error {
 	const tries, pause = 4, 200 * time.Millisecond
 	s.track(wanted)
@@ -273,7 +310,7 @@ func (s *Settings) PrepareToStop(wanted temporary.Wanted) error {
 }
 
 // Establish writes the wanted values, and waits until the live brokers show them. It restores nothing. It
-// returns an error if a value is not in place after restoreTimeout, or after state.LagTimeout if brokers are behind.
+// returns an error if a value is not in place after establishTimeout, or after state.LagTimeout if brokers are behind.
 func (s *Settings) Establish(wanted temporary.Wanted) error {
 	s.track(wanted)
 	began := s.session.Clock.Now()
@@ -293,10 +330,10 @@ func (s *Settings) Establish(wanted temporary.Wanted) error {
 		late := lists.Filter(missing, func(key temporary.Key) bool {
 			return s.mayBeBehind(s.inUse[key], s.session.View.Live(s.inUse[key].Brokers))
 		})
-		// A value counts as late only for a limited time after Kafka has accepted it, so this wait ends too.
+		// Late values suspend the timeout. The loop still ends, because mayBeBehind turns false as a write gets older.
 		if len(late) > 0 {
 			lag.Report(s.session, phrase.Fold(late, 1, temporary.Key.String))
-		} else if s.session.Clock.Now().Sub(began) >= restoreTimeout {
+		} else if s.session.Clock.Now().Sub(began) >= establishTimeout {
 			return fmt.Errorf("the brokers do not show %s", phrase.List("%s", missing))
 		}
 		if err := cmp.Or(s.set(decisions), s.session.Sleep(wait)); err != nil {
@@ -326,13 +363,12 @@ func (s *Settings) track(wanted temporary.Wanted) {
 			v = &wantedValue{}
 			s.inUse[key] = v
 		}
-		// Gate measures the wait for the brokers from v.since. Restart it, unless the previous value is still unconfirmed.
-		previous := v.Want
-		isNew := previous.Value == ""
-		if isNew || s.InPlace(key, previous.Value, previous.Brokers...) {
-			v.since = s.session.View.At
+		isNew := v.Value == ""
+		wasInPlace := !isNew && s.InPlace(key, v.Value, v.Brokers...)
+		if isNew || wasInPlace {
+			v.since = s.session.View.At // Any wait for the brokers starts now. Gate reports long waits.
 		}
-		if previous.Value != w.Value {
+		if v.Value != w.Value {
 			v.shownBy = nil
 		}
 		if id, ofBroker := key.Broker(); ofBroker {
@@ -362,14 +398,16 @@ type decision struct {
 // Yield, which are the only actions of a decision besides Write.
 func (d decision) isChangedByOthers() bool { return d.action != temporary.Write }
 
-// These are the values for the argument verify of compare.
+// readScope says which values compare reads.
+type readScope int
+
 const (
-	onlyUnconfirmed = false
-	alsoConfirmed   = true
+	onlyUnconfirmed readScope = iota
+	alsoConfirmed
 )
 
 // brokersToAsk returns the brokers from which compare reads each value.
-func (s *Settings) brokersToAsk(verify bool) map[temporary.Key][]state.BrokerID {
+func (s *Settings) brokersToAsk(scope readScope) map[temporary.Key][]state.BrokerID {
 	ask := map[temporary.Key][]state.BrokerID{}
 	for key, v := range s.inUse {
 		live := s.session.View.Live(v.Brokers)
@@ -380,7 +418,7 @@ func (s *Settings) brokersToAsk(verify bool) map[temporary.Key][]state.BrokerID 
 			continue
 		case len(unconfirmed) > 0:
 			ask[key] = live
-		case verify:
+		case scope == alsoConfirmed:
 			ask[key] = live[:1]
 		}
 	}
@@ -388,14 +426,15 @@ func (s *Settings) brokersToAsk(verify bool) map[temporary.Key][]state.BrokerID 
 }
 
 // compare reads the values that are not confirmed yet, and returns a decision for each one that needs a
-// write. If verify is true, it also reads each confirmed value again from one broker.
-func (s *Settings) compare(verify bool) ([]decision, error) {
+// write. With alsoConfirmed, it also reads each confirmed value again from one broker.
+// It stores the answers in s.inUse, and reports the throttles that brokers have just confirmed.
+func (s *Settings) compare(scope readScope) ([]decision, error) {
 	for key, v := range s.inUse {
 		if v.lost && s.isRecreated(key) {
 			v.lost = false // The topic was created again, and none of ballast's copies runs in the new one.
 		}
 	}
-	ask := s.brokersToAsk(verify)
+	ask := s.brokersToAsk(scope)
 	keys := slices.SortedFunc(maps.Keys(ask), temporary.Key.Compare)
 	shown, err := s.session.ReadConfigs(keys, ask)
 	if err != nil {
@@ -443,9 +482,9 @@ func (v *wantedValue) noteReading(r session.Reading, now time.Time) {
 		return
 	}
 	if r.Own == nil {
-		v.missingAt = now
+		v.absence.missingAt = now
 	} else {
-		v.acceptedAt = time.Time{}
+		v.absence.stop()
 	}
 }
 
@@ -481,11 +520,18 @@ func (s *Settings) set(decisions []decision) error {
 		}
 		values = append(values, d.next)
 	}
-	// A min ISR is lowered only if two brokers confirm the ISRs that its gate has seen. Throttles always pass.
+	// A min ISR is lowered only if two brokers confirm the ISRs that its gate has seen.
+	// Throttles skip this check, because topicOfMinISR returns no topic for them.
 	values = session.ConfirmedByOthers(s.session, values, topicOfMinISR)
 	// The values that the journal already covers are written separately, because that write can skip the journal.
-	covered := slices.DeleteFunc(slices.Clone(values), s.needsRecord)
-	uncovered := lists.Filter(values, s.needsRecord)
+	var covered, uncovered []temporary.Setting
+	for _, value := range values {
+		if s.needsRecord(value) {
+			uncovered = append(uncovered, value)
+		} else {
+			covered = append(covered, value)
+		}
+	}
 	if err := s.write(covered); err != nil {
 		return err
 	}
@@ -522,28 +568,39 @@ func (s *Settings) noteWritten(value temporary.Setting, answer error) {
 	if v.lost {
 		// Copies are running without this throttle. Retry soon, because it can be removed again before it
 		// becomes visible.
-		v.resendAt = s.Written.Add(releaseEvery)
+		v.resendAt = s.Written.Add(resendLostAfter)
 		return
 	}
-	v.resendAt = s.Written.Add(ResendAfter(answer))
+	wait := ResendAfter(answer)
 	if answer == nil {
+		startsTimer := !v.absence.isRunning()
+		if startsTimer && !value.IsMinISR() {
+			// Another tool may remove the throttle before brokers show it. Write it again before it counts as dropped.
+			wait = s.dropPatience() / 2
+		}
 		s.noteLatest(value.Key, v)
-		v.noteAccepted(value.Key, s.Written, s.dropPatience()) // This can replace resendAt.
+		v.absence.noteAccepted(s.Written)
 	}
+	v.resendAt = s.Written.Add(wait)
 }
 
 // blockMovesThatNeed sets the blocker of a value that Kafka has rejected. It returns an error instead if the value is
 // a broker's rate, or if copies could run unthrottled.
 func (s *Settings) blockMovesThatNeed(value temporary.Setting, rejection error) error {
 	v := s.inUse[value.Key]
-	// Blocking new moves is enough only if no copy runs unthrottled.
-	isForPendingMove := v.Awaited
-	hasConfirmedEarlierValue := v.attempt.Confirmed
-	copiesStayThrottled := !v.lost && (isForPendingMove || hasConfirmedEarlierValue)
+	var canBlockMoves bool
+	switch {
+	case v.lost: // Running copies have lost their throttle, and blocking new moves does not slow them down.
+		canBlockMoves = false
+	case v.Awaited: // A move waits for this throttle, and has not started to copy.
+		canBlockMoves = true
+	case v.attempt.Confirmed: // An earlier value of the throttle is still in place.
+		canBlockMoves = true
+	}
 	switch {
 	case value.IsMinISR():
 		v.giveUp("Kafka refuses to lower %s, so a copy would stop its producers: %v", value.Key, rejection)
-	case value.Type == state.TopicResource && copiesStayThrottled:
+	case value.Type == state.TopicResource && canBlockMoves:
 		v.refusedUntil = s.Written.Add(refusedFor)
 		v.blocker = event.ClusterBlocker(ThrottleGate, event.NoBroker, "Fix the cause of that error, and apply again.",
 			"Kafka refuses the throttle of topic %q, and no copy starts without its throttle: %v",
@@ -552,21 +609,6 @@ func (s *Settings) blockMovesThatNeed(value temporary.Setting, rejection error) 
 		return fmt.Errorf("cannot set %s, and no copy starts without its throttle: %w", value.Key, rejection)
 	}
 	return nil
-}
-
-// noteAccepted notes that Kafka has accepted the value. The argument patience is how long the value can
-// stay invisible before Gate treats it as dropped by the cluster.
-func (v *wantedValue) noteAccepted(key temporary.Key, now time.Time, patience time.Duration) {
-	switch {
-	case v.acceptedAt.IsZero(): // The first write starts the wait.
-		v.acceptedAt, v.resent = now, false
-		if !key.IsMinISR() {
-			// A throttle can also be invisible because another tool has removed it. So try again before the wait is over.
-			v.resendAt = now.Add(patience / 2)
-		}
-	case !v.resent: // The second write restarts the wait. Later writes do not, or it would never end.
-		v.acceptedAt, v.resent = now, true
-	}
 }
 
 // noteCorrection notes that the run is about to rewrite a throttle that somebody has changed or removed,

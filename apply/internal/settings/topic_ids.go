@@ -36,10 +36,11 @@ func (s *Settings) recordOf(key temporary.Key) *temporary.Setting {
 	return nil
 }
 
-// withoutRecreated keeps ballast from writing a deleted topic's settings to a new topic of the same name. The new
-// topic lacks ballast's values, which looks as if somebody had removed them. The view can be too old to show the new
-// id. So if somebody seems to have changed a topic's setting, this method asks two brokers for the topic's id. If
-// either shows a different id, it removes all decisions for that topic.
+// withoutRecreated returns the decisions, except those for topics that turn out to be deleted and created again.
+//
+// The view can be too old to show the id of the new topic. The new topic lacks ballast's values, so it looks as if
+// somebody had changed a setting. For each topic that looks like this, two brokers are asked for the id. The topic's
+// decisions are dropped if either broker shows a different id. They are kept if too few brokers answer.
 func (s *Settings) withoutRecreated(decisions []decision) []decision {
 	changedByOthers := lists.Filter(decisions, func(d decision) bool {
 		isLiveTopic := s.topicOf(d.key) != nil
@@ -63,12 +64,13 @@ func (s *Settings) withoutRecreated(decisions []decision) []decision {
 	})
 }
 
-// releaseOfDeletedTopic decides what to do with the record of a topic that was deleted and created again.
-// The new topic's min ISR is never touched. A throttled replica list is removed only if it is exactly a
-// value that ballast has written for the old topic.
-func (s *Settings) releaseOfDeletedTopic(record temporary.Setting, seen session.Reading) temporary.Action {
-	confirmed := session.ConfirmedByOthers(s.session, []string{record.Of}, func(topic string) string { return topic })
-	viewMayBeStale := len(confirmed) == 0
+// actionForDeletedTopic decides what to do with the record of a topic that was deleted and created again:
+//   - Wait, if the live value is unknown or the view may be stale.
+//   - Forget the record, if it is for min ISR or the live value is not ballast's. The new topic stays untouched.
+//   - Otherwise the new topic has a throttled replica list that was meant for the old topic. Restore the setting, but
+//     not before resendRestoreAt.
+func (s *Settings) actionForDeletedTopic(record temporary.Setting, seen session.Reading) temporary.Action {
+	viewMayBeStale := !s.brokersConfirmView(record.Of)
 	switch {
 	case !seen.Known, viewMayBeStale:
 		return temporary.Wait
@@ -78,4 +80,10 @@ func (s *Settings) releaseOfDeletedTopic(record temporary.Setting, seen session.
 		return temporary.Wait
 	}
 	return temporary.Restore
+}
+
+// brokersConfirmView asks two brokers about a topic, and reports whether they agree with the view's ISRs.
+func (s *Settings) brokersConfirmView(topic string) bool {
+	confirmed := session.ConfirmedByOthers(s.session, []string{topic}, func(name string) string { return name })
+	return len(confirmed) > 0
 }

@@ -29,13 +29,14 @@ type Job struct {
 // NewJob returns the job for a plan, starting from the session's current view. If throttle is not nil, it
 // replaces the plan's throttle. The unit is bytes per second, and 0 turns the throttle off.
 func NewJob(s *session.Session, plan *plans.Plan, throttle *int64) *Job {
+	withOriginalMinISRs := temporary.WithoutHolds(s.View.Snapshot, s.Recorded.SortedSettings())
 	j := &Job{
 		Plan:          plan,
 		Limits:        plan.Apply,
 		ThrottleGiven: throttle != nil,
 		Changes:       map[string]*plans.Change{},
 		MinISRHolds:   map[string]*plans.TemporaryMinISR{},
-		Initial:       session.NewView(temporary.WithoutHolds(s.View.Snapshot, s.Recorded.SortedSettings()), s.View.At),
+		Initial:       session.NewView(withOriginalMinISRs, s.View.At),
 	}
 	if j.ThrottleGiven {
 		j.Limits.Throttle = config.Throttle{BytesPerSecond: *throttle}
@@ -71,7 +72,7 @@ func (j *Job) StepsOf(kind plans.Kind) (steps []*plans.Step) {
 	return steps
 }
 
-// Recreated is the observation for a task whose topic was deleted and created again.
+// Recreated is the result of comparing a task with the cluster, if its topic was deleted and created again.
 var Recreated = Conflict("it was deleted and created again")
 
 // IsRecreated reports whether a topic was deleted and created again under the same name. It compares the

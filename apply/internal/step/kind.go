@@ -29,6 +29,9 @@ type Kind interface {
 	// Read fetches the data that Check and Gate need beyond the metadata, such as configs or ACLs.
 	Read(unfinished []*Task) error
 	// Check reports how far a task is, by comparing the cluster with the state before and after the task.
+	//
+	// Stale metadata can look like an undone write. To let the loop tell them apart, fill in Observation.Answers or
+	// implement Placer. A kind with Info.BypassesMetadata needs neither.
 	Check(t *Task) Observation
 	// Ended is called with the tasks that have succeeded or failed since its last call.
 	Ended(tasks []*Task) error
@@ -37,7 +40,8 @@ type Kind interface {
 	// Admit chooses which of the ready tasks start in this round, for example to keep to a limit. A task is ready
 	// if Gate has returned nil for it.
 	Admit(ready []*Task) ([]*Task, error)
-	// Request sends one request for the tasks, and returns an error for each of them.
+	// Request sends one request for the tasks, and returns an error for each of them. The second result is
+	// an error of the request as a whole.
 	Request(ctx context.Context, tasks []*Task) ([]error, error)
 	// Temporary adds to its argument the temporary settings that the tasks need now. The loop restores
 	// every setting that no kind adds.
@@ -136,9 +140,8 @@ type Info struct {
 	Done string
 	// DoneEvent is the kind of event that announces a success. It defaults to event.StepDone.
 	DoneEvent event.Kind
-	// WhyReverted is the failure message for a task that was undone: a broker has shown its effect, and no longer does.
-	// To tell an undone write from stale metadata, the loop needs the answers of single brokers. It gets them if the
-	// kind is a Placer, or if Check returns Answers. With BypassesMetadata, it needs none.
+	// WhyReverted is the failure message for a task whose write somebody has undone, for example "another tool has
+	// cancelled its move".
 	WhyReverted string
 
 	// AlreadyErr is the error with which Kafka answers if the request was carried out before, for example
@@ -161,7 +164,7 @@ func (i Info) ReplyOf(answer error) Reply {
 	switch {
 	case answer == nil:
 		return CarriedOut
-	case errors.Is(answer, i.AlreadyErr):
+	case i.AlreadyErr != nil && errors.Is(answer, i.AlreadyErr):
 		return Confirmed
 	}
 	return Unconfirmed

@@ -21,8 +21,10 @@ func (a *Answers) Add(id state.BrokerID, isShown bool) {
 	}
 }
 
-// Observation returns Completed if every broker that has answered shows the task's write. If only some do, a submitted
-// task is late. In all other cases, the task has not started. There must be at least one answer.
+// Observation sums up the answers, of which there must be at least one:
+//   - If all answers show the write, the task is completed.
+//   - If some answers show the write and the task is submitted, the task is late.
+//   - Otherwise the stage is StageNotStarted, even for a submitted task.
 func (a *Answers) Observation(t *Task) Observation {
 	switch {
 	case len(a.Behind) == 0:
@@ -42,7 +44,7 @@ func LateOr(why string, args ...any) Observation {
 	return Observation{Stage: StageLate, Why: fmt.Sprintf(why, args...)}
 }
 
-// Placer is a kind whose requests put new replicas on brokers. New replicas keep a broker busy, so the loop starts no
+// Placer is a Kind whose requests put new replicas on brokers. New replicas keep a broker busy, so the loop starts no
 // such task on a broker that is behind.
 type Placer interface {
 	// Receivers returns the brokers that get a replica.
@@ -52,7 +54,7 @@ type Placer interface {
 	IsShown(t *Task, topic *state.Topic) bool
 }
 
-// Urgent is a kind with tasks that must not wait for brokers that are behind.
+// Urgent is a Kind with tasks that must not wait for brokers that are behind.
 type Urgent interface {
 	IsUrgent(t *Task) bool
 }

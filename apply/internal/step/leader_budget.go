@@ -13,7 +13,7 @@ type LeaderBudget struct {
 	Limit   config.Elections
 	Used    int                           // The number of changes in the current interval.
 	began   time.Time                     // The current interval began at this time.
-	counted map[state.TopicPartition]bool // Used already includes these partitions' elections. See Count.
+	counted map[state.TopicPartition]bool // The partitions whose next election Count has already added to Used.
 }
 
 // Left returns how many leaders can still change in the current interval. It starts a new interval if the

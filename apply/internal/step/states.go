@@ -21,7 +21,8 @@ var transitions = map[Status][]Status{
 	Outdated:  {},
 }
 
-// Turn says what a pending task waits for, apart from its gates. None of these waits counts towards gate_timeout.
+// Turn says whether it is a pending task's turn to start, and if not, why. The task's gates are checked separately.
+// Waiting for its turn does not count towards gate_timeout.
 type Turn int8
 
 // The turns of a pending task. The loop sets AwaitsTask, and the task's kind sets the other waits.
@@ -37,9 +38,9 @@ const (
 // Reply says what is known about the effect of a task's last request.
 type Reply int8
 
-// The replies to a request, from the least to the most certain.
+// The replies to a request. Each one is stronger evidence than the previous one that the request has taken effect.
 const (
 	Unconfirmed Reply = iota // No request was sent, or it was refused, or it got no answer.
-	Confirmed                // Kafka is doing the work or has done it, possibly for somebody else.
+	Confirmed                // Kafka is doing the work or has done it, but another request may be the cause.
 	CarriedOut               // Kafka has accepted this very request, so the cluster's state is its result.
 )

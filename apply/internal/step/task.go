@@ -43,7 +43,7 @@ type Task struct {
 
 	// Seen is the stage that this round's check has found. It is StageUnknown if the round has skipped the task.
 	Seen Stage
-	// MismatchSince is when the cluster began to show something unexpected. See MismatchLasts.
+	// MismatchSince is when the cluster began to show something unexpected. See NoteMismatch.
 	MismatchSince time.Time
 	// Late is true while the task waits for brokers that are behind.
 	Late bool
@@ -53,7 +53,7 @@ type Task struct {
 	FirstTry time.Time
 	NextTry  time.Time
 
-	// Turn says what a pending task waits for, apart from its gates. With Next, it waits for nothing else.
+	// Turn says what a pending task waits for, apart from its gates. The value Next means that there is no such wait.
 	Turn Turn
 	// NeverFits is true if Turn is TooLong, and even the whole of -max-duration is too short for the task.
 	NeverFits bool
@@ -69,8 +69,8 @@ type Task struct {
 	Postponed bool
 }
 
-// SetStatus changes the task's status, and ends all of its waits except AwaitsTask. It does nothing if the table of
-// transitions does not allow the change.
+// SetStatus changes the task's status, and ends its waits. Only the turn AwaitsTask stays, because the loop manages
+// that turn. SetStatus does nothing if the table of transitions does not allow the change.
 func (t *Task) SetStatus(to Status) {
 	if !slices.Contains(transitions[t.Status], to) {
 		return
@@ -101,7 +101,7 @@ func (t *Task) Finished() bool { return t.Status != Pending && t.Status != Submi
 // PreconditionMet reports whether this round has found the cluster as the task needs it to start.
 func (t *Task) PreconditionMet() bool { return t.Seen == StageNotStarted }
 
-// Blocked reports whether the task waits for another task. A wait for a gate does not count: see Blocker.
+// Blocked reports whether the task waits for another task. It is unrelated to the field Blocker, which is about gates.
 func (t *Task) Blocked() bool { return t.Turn == AwaitsTask }
 
 // SetTurnIf starts or ends one kind of wait. If the condition holds, the task gets the given turn. If not, a task with
@@ -126,8 +126,8 @@ func (t *Task) Active() bool {
 		return false
 	}
 	if t.Unrelated {
-		// The run does not wait for a move outside of -target, unless the cluster no longer shows it as expected. The
-		// move then seems to be over. The run waits until that is certain, so that it can restore the move's throttles.
+		// The run waits for a move outside of -target only while a mismatch suggests that the move is over. Once that
+		// is certain, the run can restore the move's throttles.
 		seemsOver := !t.MismatchSince.IsZero()
 		return seemsOver
 	}
@@ -150,9 +150,9 @@ func (t *Task) WaitFor(blocker *event.Blocker, now time.Time) {
 	t.Blocker = blocker
 }
 
-// MismatchLasts notes that the cluster shows something unexpected for the task. It reports whether the
+// NoteMismatch notes that the cluster shows something unexpected for the task. It reports whether the
 // mismatch has lasted for session.MetadataGracePeriod, so that a single stale answer never fails a task.
-func (t *Task) MismatchLasts(now time.Time) bool {
+func (t *Task) NoteMismatch(now time.Time) (isPastGracePeriod bool) {
 	if t.MismatchSince.IsZero() {
 		t.MismatchSince = now
 	}

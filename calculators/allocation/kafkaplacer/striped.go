@@ -55,7 +55,7 @@ type placer struct {
 	inTurn []*rack
 	// liveCount is the number of live brokers.
 	liveCount int
-	// placed counts the partitions since the last shuffle. It also serves as the number of the current partition.
+	// placed is the number of partitions placed since the last shuffle. The rings use it to tell partitions apart.
 	placed int
 	// first is the index in inTurn of the rack that the next partition starts with.
 	first int
@@ -107,13 +107,16 @@ func (p *placer) place(rf int) []state.BrokerID {
 	if p.first == len(p.inTurn) {
 		p.first = 0
 	}
-	// The followers skip the leader's rack once, because it already has a replica.
-	leader, rackToSkip := p.nextLeader()
+	leader, leaderRack := p.nextLeader()
 	list := []state.BrokerID{leader}
+	// The followers skip the leader's rack once, because that rack already has a replica.
+	hasSkipped := false
 	for at := p.first; len(list) < rf; at = (at + 1) % len(p.inTurn) {
-		if at == rackToSkip {
-			rackToSkip = -1 // In later rounds, this rack takes its turn like the others.
-		} else if id, ok := p.inTurn[at].next(p.placed); ok {
+		if at == leaderRack && !hasSkipped {
+			hasSkipped = true
+			continue
+		}
+		if id, ok := p.inTurn[at].next(p.placed); ok {
 			list = append(list, id)
 		}
 	}

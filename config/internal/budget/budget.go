@@ -108,9 +108,10 @@ func (b *Budget) Evaluate(e hclsyntax.Expression, ctx *hcl.EvalContext) (cty.Val
 		return cty.DynamicVal, nil
 	}
 	v, diags := e.Value(ctx)
-	// Refuse a computed string such as "1e999999", which hcl could later convert to a huge number.
-	// A reference such as local.x needs no check, because it computes no new string.
-	if _, isReference := e.(*hclsyntax.ScopeTraversalExpr); !isReference && b.Err == nil {
+	_, isReference := e.(*hclsyntax.ScopeTraversalExpr) // An example is local.x.
+	mayBeNewText := !isReference
+	if mayBeNewText && b.Err == nil {
+		// A short string such as "1e999999" can cost much work later, if hcl converts it to a number.
 		b.Err = CheckText(TextOf(v))
 	}
 	if b.Spend(len(diags)*DiagnosticCost) != nil || b.SpendOn(v) != nil {

@@ -51,8 +51,8 @@ func (b *Budget) Meter(root hclsyntax.Node) {
 // LengthOf returns the length of a node's source text, in bytes.
 func LengthOf(node hclsyntax.Node) int { return node.Range().End.Byte - node.Range().Start.Byte }
 
-// operands returns pointers to the operands that a node reads in full. For local.sizes[key], it returns key but not
-// local.sizes, because picking one element is cheap however large the variable is.
+// operands returns pointers to the operands of a node that Meter must wrap. For local.sizes[key], it returns only key:
+// picking one element is cheap, however large local.sizes is.
 func operands(node hclsyntax.Node) []*hclsyntax.Expression {
 	switch e := node.(type) {
 	case *hclsyntax.ForExpr:
@@ -64,6 +64,7 @@ func operands(node hclsyntax.Node) []*hclsyntax.Expression {
 	case *hclsyntax.ConditionalExpr:
 		return []*hclsyntax.Expression{&e.TrueResult, &e.FalseResult}
 	case *hclsyntax.ObjectConsKeyExpr:
+		// The key in {a = 1} is parsed as a reference. It must stay unwrapped, so that hcl reads it as a name.
 		return unlessReference(&e.Wrapped)
 	case *hclsyntax.IndexExpr:
 		return append(unlessReference(&e.Collection), &e.Key)
@@ -81,8 +82,8 @@ func operands(node hclsyntax.Node) []*hclsyntax.Expression {
 	return nil
 }
 
-// unlessReference returns e as a list of one operand, or nil if e only refers to a variable or to a part of
-// one.
+// unlessReference returns e as a list of one operand. It returns nil if e is a variable, or picks an attribute or an
+// element of a value.
 func unlessReference(e *hclsyntax.Expression) []*hclsyntax.Expression {
 	switch (*e).(type) {
 	case *hclsyntax.ScopeTraversalExpr, *hclsyntax.RelativeTraversalExpr, *hclsyntax.IndexExpr:

@@ -70,7 +70,8 @@ func (b *Budget) SpendOnRegex(call RegexCall, args []cty.Value) error {
 	if !call.findsAll {
 		return nil
 	}
-	// Each match costs two searches: one below to count the matches, and one when the HCL function runs.
+	// In the worst case, the search for each match reads the whole text. That search runs twice: below, to count the
+	// matches, and again in the HCL function.
 	perMatch := 2*searchCost + ExpressionCost*(1+groups)
 	if hasReplacement := len(args) > 2; hasReplacement {
 		replacement := TextOf(args[2])
@@ -103,8 +104,8 @@ func programSize(re *syntax.Regexp) int {
 		size = len(re.Rune)
 	}
 	if re.Op == syntax.OpCharClass {
-		// A large class counts as several instructions. In a pattern that begins with ^, Go copies the class's
-		// ranges for each repetition.
+		// A large class counts as several instructions. That covers the worst case: if the pattern begins with ^,
+		// Go copies the class's ranges for each repetition.
 		const runesPerInstruction = 16
 		size += len(re.Rune) / runesPerInstruction
 	}

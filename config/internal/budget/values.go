@@ -40,8 +40,9 @@ func (s *valueSize) add(v cty.Value, depth int) error {
 		s.conversion += numberCost
 		n := v.AsBigFloat()
 		binaryExponent := n.MantExp(nil)
-		isHuge := binaryExponent > 64
-		if !n.IsInt() || isHuge { // cty compares such numbers digit by digit.
+		exceeds64Bits := binaryExponent > 64
+		if !n.IsInt() || exceeds64Bits {
+			// cty compares such numbers digit by digit. The further the exponent is from 0, the more digits there are.
 			absoluteExponent := max(binaryExponent, -binaryExponent)
 			s.conversion += fractionCost + 2*absoluteExponent
 		}
@@ -92,7 +93,8 @@ func UnificationCost(v cty.Value) int {
 		types = t.TupleElementTypes()
 	}
 	const comparisonsPerUnit = 4
-	// The types string, string, number, string form three runs, so the type changes twice.
+	// The estimate is one comparison per element for each change of type. For example, the types string, string,
+	// number, string form three runs, so the type changes twice.
 	runsOfOneType := len(slices.CompactFunc(slices.Clone(types), cty.Type.Equals))
 	typeChanges := max(0, runsOfOneType-1)
 	return len(types) * typeChanges / comparisonsPerUnit

@@ -169,7 +169,7 @@ func TestAnAnswerThatIsCutOffIsAskedForAgainAndIsNoRefusal(t *testing.T) {
 				conn, err := l.network.Dial(ctx, network, address)
 				return halfConn{conn, &cuts}, err
 			}
-			l.box.InjectFault(sandbox.Fault{Key: logDirsKey, NoRequest: true, Times: closesToRefuse})
+			l.box.InjectFault(sandbox.Fault{Key: logDirsKey, NoRequest: true, Times: maxRequestTries})
 			if err := l.read(); !errors.Is(err, state.ErrClosedOnRequest) {
 				l.Fatalf("got %v, want the error %v", err, state.ErrClosedOnRequest)
 			}
@@ -189,7 +189,7 @@ func TestAWriteIsSentOnlyOnAConnectionThatHasJustAnswered(t *testing.T) {
 		cause        state.Cause
 	}{
 		"a stale connection": {sandbox.Fault{NoRequest: true, Times: 1}, 1, 1, ""},
-		"each check closes":  {sandbox.Fault{NoRequest: true}, 0, closesToRefuse, state.CauseSilent},
+		"each check closes":  {sandbox.Fault{NoRequest: true}, 0, maxRequestTries, state.CauseSilent},
 		"the check hangs":    {sandbox.Fault{Delay: time.Hour}, 0, 1, state.CauseTimeout},
 	} {
 		inLab(t, func(l *lab) {
@@ -333,7 +333,7 @@ func TestABrokerThatRefusesEveryVersionIsGivenUpOn(t *testing.T) {
 func TestABrokerThatClosesAtMetadataIsFailingAndRefusesNothing(t *testing.T) {
 	inLab(t, func(l *lab) {
 		l.box.InjectFault(sandbox.Fault{Key: logDirsKey, NoRequest: true})
-		l.box.InjectFault(sandbox.Fault{Key: kmsg.Metadata.Int16(), NoRequest: true, Times: closesToRefuse})
+		l.box.InjectFault(sandbox.Fault{Key: kmsg.Metadata.Int16(), NoRequest: true, Times: maxRequestTries})
 		if err := l.read(); state.CauseOf(err) != state.CauseSilent {
 			l.Errorf("got %v, want state.CauseOf(err) = %v", err, state.CauseSilent)
 		}

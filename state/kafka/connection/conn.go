@@ -55,9 +55,9 @@ type conn struct {
 	versions Versions
 	// correlation is the correlation id of the last request.
 	correlation int32
-	// idleSince is when the connection became free. If a quota makes the broker ignore the connection for a
-	// while, idleSince is the end of that pause, so it can be in the future.
-	idleSince time.Time
+	// usableAt is the earliest time for the next request. That is when the connection became free. After a quota
+	// violation, it is when the broker's throttle time ends (KIP-219).
+	usableAt time.Time
 }
 
 // Versions has the range of versions of each request that a broker supports, by API key.
@@ -122,8 +122,9 @@ func (c *conn) readVersions(req *kmsg.ApiVersionsRequest) error {
 		versions[key.ApiKey] = key
 	}
 	if resp.ErrorCode == kerr.UnsupportedVersion.Code && req.Version > 0 {
-		// Each attempt uses a lower version, so the recursion ends. If the broker names no version, ask in version 0.
-		req.Version = min(req.Version-1, versions[req.Key()].MaxVersion)
+		brokerMax := versions[req.Key()].MaxVersion // This is 0 if the broker names no version.
+		// Each attempt uses a lower version, so the recursion ends.
+		req.Version = min(req.Version-1, brokerMax)
 		return c.readVersions(req)
 	}
 	c.versions = versions

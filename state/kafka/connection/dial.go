@@ -23,7 +23,7 @@ const ClientID = state.ClientID
 
 // Dialer says how to open connections to brokers.
 type Dialer struct {
-	// Timeout limits each step of opening a connection. It is usually SilenceTimeout.
+	// Timeout applies to connecting, to the TLS handshake and to SASL. It is usually SilenceTimeout.
 	Timeout time.Duration
 	// TLS is nil for no encryption. If it has no ServerName, the host of the address is used.
 	TLS *tls.Config
@@ -40,9 +40,8 @@ func (d *Dialer) Check() error {
 }
 
 // open opens a connection, with TLS and SASL if they are configured, and reads the broker's API
-// versions. The argument timeout limits only that last step, and Dialer.Timeout limits the others.
-// Every connection is opened here. The error is a *state.NoAnswerError.
-func (b *Broker) open(ctx context.Context, timeout time.Duration) (*conn, error) {
+// versions. Every connection is opened here. The error is a *state.NoAnswerError.
+func (b *Broker) open(ctx context.Context, versionsTimeout time.Duration) (*conn, error) {
 	req := versionsRequest()
 	if known := b.Versions(); known != nil {
 		req.Version = min(req.Version, known[req.Key()].MaxVersion)
@@ -56,18 +55,18 @@ func (b *Broker) open(ctx context.Context, timeout time.Duration) (*conn, error)
 		const versionWithoutIDs = 3
 		req.Version = min(req.Version, versionWithoutIDs)
 	}
-	c, err := b.openWith(ctx, req, timeout)
+	c, err := b.openWith(ctx, req, versionsTimeout)
 	// Some hosted services close the connection if the version of ApiVersions is too new for them.
 	if errors.Is(err, ErrClosed) {
 		req.Version = 0
-		return b.openWith(ctx, req, timeout)
+		return b.openWith(ctx, req, versionsTimeout)
 	}
 	return c, err
 }
 
 // openWith makes one attempt to open a connection. It asks for the API versions with req.
 func (b *Broker) openWith(
-	ctx context.Context, req *kmsg.ApiVersionsRequest, timeout time.Duration,
+	ctx context.Context, req *kmsg.ApiVersionsRequest, versionsTimeout time.Duration,
 ) (_ *conn, err error) {
 	began := time.Now()
 	defer func() { logDebug("connect", began, err, "address", b.Address) }()
@@ -92,9 +91,9 @@ func (b *Broker) openWith(
 	if err := b.dialer.authenticate(ctx, c.stream, b.Address); err != nil {
 		return nil, b.noAnswer(b.dialer.explainSASL(ctx, err))
 	}
-	c.socket.timeout = timeout
+	c.socket.timeout = versionsTimeout
 	if err := c.readVersions(req); err != nil {
-		return nil, b.noAnswer(b.dialer.explainFirstExchange(ctx, err, timeout))
+		return nil, b.noAnswer(b.dialer.explainFirstExchange(ctx, err, versionsTimeout))
 	}
 	return c, nil
 }

@@ -21,7 +21,7 @@ import (
 // covers one step of a connection, and returns a state.Cause and an error for the user. In these errors,
 // "it" is the broker.
 
-// DeniedError says that a broker refuses the client's credentials.
+// DeniedError says that a broker refuses the client's credentials or its SASL mechanism.
 type DeniedError struct{ why string }
 
 func (e *DeniedError) Error() string { return e.why }
@@ -88,6 +88,8 @@ func (d *Dialer) explainSASL(ctx context.Context, err error) (state.Cause, error
 		err = errors.New("this listener probably needs TLS: add a tls block")
 	case !hasKafkaCode:
 		return d.explainFirstExchange(ctx, err, d.Timeout)
+
+	// In the remaining cases, the broker has answered with an error code.
 	case errors.Is(err, kafka.IllegalSASLState):
 		err = errors.New("this listener does not use SASL: remove the sasl block, or use the port with SASL")
 	case authFailed && s.Mechanism == OAuthBearer:

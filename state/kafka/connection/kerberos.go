@@ -75,8 +75,8 @@ func (k *Kerberos) start(ctx context.Context, s *kerberosSession) error {
 			return nil
 		}
 	}
-	loginJustFailed := k.loginErr != nil && !time.Now().After(k.retryAt)
-	if !loginJustFailed {
+	mayLogIn := k.loginErr == nil || time.Now().After(k.retryAt)
+	if mayLogIn {
 		k.loginErr = k.logIn()
 		k.retryAt = time.Now().Add(loginRetryDelay)
 	}

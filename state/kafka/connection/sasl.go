@@ -29,7 +29,7 @@ const (
 	AWSMSKIAM   = "AWS_MSK_IAM" // Amazon MSK's access control by IAM
 )
 
-// SASL holds the client's credentials. Printing it shows only the mechanism, so that no secret
+// SASL holds the client's credentials. Printing a *SASL shows only the mechanism, so that no secret
 // reaches a log.
 type SASL struct {
 	Mechanism string
@@ -85,7 +85,7 @@ func (s *SASL) mechanism() (sasl.Mechanism, error) {
 		return nil, errors.New("SASL GSSAPI needs a keytab or a ticket cache")
 	case s.Mechanism == GSSAPI:
 		return s.Kerberos, nil
-	case s.Username == "": // PLAIN and SCRAM remain, and both need a username.
+	case s.Username == "": // PLAIN and SCRAM need a username.
 		return nil, fmt.Errorf("SASL %s needs a username", s.Mechanism)
 	}
 	switch s.Mechanism {

@@ -3,7 +3,8 @@
 //
 // Read properties.go first. tls.go makes the TLS configuration from the stores that
 // stores.go decodes. sasl.go reads sasl.jaas.config, oauth.go gets tokens, and kerberos.go
-// prepares a Kerberos login. providers.go replaces references such as ${env:NAME}.
+// prepares a Kerberos login. providers.go replaces references such as ${env:NAME}. The other
+// files each read one format: pem.go, krb5_conf.go, ticket_cache.go and strimzi.go.
 //
 // Errors name the setting, but never quote a path, a secret or the content of a file. For
 // that reason they do not repeat what a parser says about its input.

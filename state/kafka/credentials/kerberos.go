@@ -37,10 +37,15 @@ func (k Kerberos) SASL() (*connection.SASL, error) {
 	}
 	// Later logins read the files again. Pin the principal, so that running kinit as another user
 	// cannot change who logs in.
-	k.Principal = firstClient.Credentials.UserName() + "@" + firstClient.Credentials.Realm()
+	pinned := k
+	pinned.Principal = firstClient.Credentials.UserName() + "@" + firstClient.Credentials.Realm()
 	return &connection.SASL{
 		Mechanism: connection.GSSAPI,
-		Kerberos:  &connection.Kerberos{Principal: k.Principal, Service: cmp.Or(k.Service, "kafka"), NewClient: k.newClient},
+		Kerberos: &connection.Kerberos{
+			Principal: pinned.Principal,
+			Service:   cmp.Or(k.Service, "kafka"),
+			NewClient: pinned.newClient,
+		},
 	}, nil
 }
 
@@ -86,7 +91,7 @@ func (k Kerberos) clientFromKeytab(conf *krb5Conf) (*client.Client, error) {
 		keyTypes = append(keyTypes, entry.Key.KeyType)
 	}
 	usable := lists.Filter(aesKeyTypes, func(t int32) bool { return slices.Contains(keyTypes, t) })
-	if len(usable) == 0 {
+	if len(usable) == 0 { // This also happens if the principal is not in the keytab at all.
 		return nil, invalid(setting, "has no AES key for this principal. "+
 			"Compare the principal with the output of `klist -ke`")
 	}
@@ -161,7 +166,7 @@ var supportedKerberos = map[string][]string{
 	"isInitiator": nil, "client": nil, "debug": nil,
 }
 
-// kerberos reads the options of Java's Krb5LoginModule.
+// kerberos returns the credentials for GSSAPI. p has the properties, and login has the options of Krb5LoginModule.
 func (p *settings) kerberos(login *settings) (*connection.SASL, error) {
 	k := Kerberos{
 		Principal: login.values["principal"],

@@ -31,12 +31,14 @@ var aesKeyTypes = []int32{
 
 // These patterns follow MIT's manual page krb5.conf(5).
 var (
-	includeLine  = regexp.MustCompile(`^(include|includedir)\s+([^=]+)$`)
-	includedName = regexp.MustCompile(`^([\w-]+|[^.].*\.conf)$`)
-	sectionLine  = regexp.MustCompile(`^\[(.+?)\]`)
-	comment      = regexp.MustCompile(`(^|\s)[#;].*`)
-	falseValue   = regexp.MustCompile(`(?i)^(n|no|false|nil|0|off)$`)
+	includeLine = regexp.MustCompile(`^(include|includedir)\s+([^=]+)$`)
+	sectionLine = regexp.MustCompile(`^\[(.+?)\]`)
+	comment     = regexp.MustCompile(`(^|\s)[#;].*`)
+	falseValue  = regexp.MustCompile(`(?i)^(n|no|false|nil|0|off)$`)
 )
+
+// includedName matches the files that includedir reads, such as "corp" and "corp.conf", but not "corp.bak".
+var includedName = regexp.MustCompile(`^([\w-]+|[^.].*\.conf)$`)
 
 // krb5Conf is the Kerberos configuration of this machine.
 type krb5Conf struct {
@@ -54,11 +56,12 @@ func readKrb5Conf() (*krb5Conf, error) {
 		_, err := os.Stat(path)
 		return err == nil
 	}
-	if len(paths) == 0 && exists("/etc/krb5.conf") {
-		paths = []string{"/etc/krb5.conf"}
-	} else if slices.ContainsFunc(paths, exists) {
-		// Like kinit, skip missing files if at least one exists. If none exists, c.read reports that below.
-		paths = lists.Filter(paths, exists)
+	switch {
+	case len(paths) == 0:
+		paths = lists.Filter([]string{"/etc/krb5.conf"}, exists)
+	case slices.ContainsFunc(paths, exists):
+		paths = lists.Filter(paths, exists) // Like kinit, skip the missing files.
+	default: // No file of KRB5_CONFIG exists. c.read reports the first one.
 	}
 	for _, path := range paths {
 		if err := c.read(path, 0); err != nil {
@@ -108,7 +111,7 @@ func (c *krb5Conf) read(path string, depth int) error {
 		case value == "{" || value == "": // A subsection begins. If value is "", its brace is on the next line.
 			scope = append(scope, name)
 		default:
-			c.set(scope, name, strings.Trim(value, `"*`)) // A trailing * marks a value as final.
+			c.set(scope, name, strings.Trim(value, `"*`)) // Drop quotes, and the * that marks a value as final.
 		}
 	}
 	return nil

@@ -55,8 +55,9 @@ func TokenFile(setting, path string) TokenSource {
 	}
 }
 
-// tokenSource returns the TokenSource that the sasl.oauthbearer.* properties describe. The argument
-// login has the options in sasl.jaas.config, which apply if a property is not set.
+// tokenSource returns the TokenSource that the sasl.oauthbearer.* properties describe.
+// p has the client properties, and login has the options in sasl.jaas.config. The client id, the secret and the
+// scope can be set in both places. The client property wins.
 func (p *settings) tokenSource(login *settings) (TokenSource, error) {
 	endpoint, err := url.Parse(p.values[oauthEndpoint])
 	if err == nil && endpoint.Scheme == "file" {
@@ -88,14 +89,14 @@ func (p *settings) tokenSource(login *settings) (TokenSource, error) {
 	case c.config.ClientID == "" || c.config.ClientSecret == "":
 		return nil, invalid(jaasConfig, `needs clientId="…" and clientSecret="…" for OAUTHBEARER`)
 	}
-	return c.tokenSource(login)
+	return c.withTransport(login)
 }
 
 func isHTTP(u *url.URL) bool { return u.Scheme == "https" || u.Scheme == "http" }
 
-// tokenSource sets up the proxy and TLS for the token endpoint, and returns the client as a
+// withTransport sets up the proxy and TLS for the token endpoint, and returns the client as a
 // TokenSource. It takes the ssl.* options from the given login options.
-func (c *oauthClient) tokenSource(login *settings) (_ TokenSource, err error) {
+func (c *oauthClient) withTransport(login *settings) (_ TokenSource, err error) {
 	c.transport.Proxy = http.ProxyFromEnvironment
 	if c.transport.DialContext, err = connection.ProxyFromEnvironment(); err != nil {
 		return nil, err

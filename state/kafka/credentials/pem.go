@@ -121,9 +121,10 @@ func (d derivation) derive(password string, purpose byte, size int) []byte {
 		utf16Password = binary.BigEndian.AppendUint16(utf16Password, unit)
 	}
 	input := slices.Concat(fillBlocks(d.Salt), fillBlocks(utf16Password))
+	purposeBlock := bytes.Repeat([]byte{purpose}, sha1.BlockSize)
 	var derived []byte
 	for len(derived) < size {
-		sum := sha1.Sum(slices.Concat(fillBlocks([]byte{purpose}), input))
+		sum := sha1.Sum(slices.Concat(purposeBlock, input))
 		for range d.Iterations - 1 {
 			sum = sha1.Sum(sum[:])
 		}
@@ -145,5 +146,9 @@ func (d derivation) derive(password string, purpose byte, size int) []byte {
 // fillBlocks repeats bytes up to the next multiple of SHA-1's block size.
 func fillBlocks(b []byte) []byte {
 	blocks := (len(b) + sha1.BlockSize - 1) / sha1.BlockSize
-	return bytes.Repeat(b, sha1.BlockSize)[:blocks*sha1.BlockSize]
+	filled := make([]byte, blocks*sha1.BlockSize)
+	for i := range filled {
+		filled[i] = b[i%len(b)]
+	}
+	return filled
 }

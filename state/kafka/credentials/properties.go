@@ -176,9 +176,8 @@ var (
 	plainWord = regexp.MustCompile(`^[\w.-]+$`)
 )
 
-// check returns an error for the first property with an unsupported value. If there is none, it
-// returns one error for all unsupported properties. It skips the properties for which the function
-// exempt returns true.
+// check returns an error if a property has an unsupported value or an unsupported name. It skips empty and exempt
+// properties. The error is about the first unsupported value, or else lists all unsupported names.
 func (p *settings) check(supported map[string][]string, exempt func(name string) bool) error {
 	var unknown []string
 	for _, name := range slices.Sorted(maps.Keys(p.values)) {
@@ -232,14 +231,11 @@ func (p *settings) text(name string) Input { return Input{Setting: name, Text: p
 // store returns the Input for "ssl.keystore" or "ssl.truststore". That is the file in the store's
 // location property, or else the PEM text in the property textName.
 func (p *settings) store(name, textName string) (Input, error) {
-	in := Input{
-		Setting:  name + ".location",
-		File:     p.path(p.values[name+".location"]),
-		Password: p.password(name + ".password"),
-	}
-	if in.File == "" {
+	location := name + ".location"
+	if p.values[location] == "" {
 		return p.text(textName), nil
 	}
+	in := Input{Setting: location, File: p.path(p.values[location]), Password: p.password(name + ".password")}
 	if p.values[textName] != "" {
 		return in, invalid(in.Setting, "and %s cannot be used together. Remove one of them", textName)
 	}

@@ -33,7 +33,7 @@ func (p *settings) expand(name string) (failure error) {
 		return nil
 	}
 	p.isExpanded[name] = true
-	p.values[name] = strings.TrimSpace(reference.ReplaceAllStringFunc(p.values[name], func(text string) string {
+	resolve := func(text string) string {
 		parts := reference.FindStringSubmatch(text)
 		provider, file, key := parts[1], parts[2], parts[3]
 		if builtInProviders[provider] == "" && !slices.Contains(p.list("config.providers"), provider) {
@@ -42,13 +42,15 @@ func (p *settings) expand(name string) (failure error) {
 		value, err := p.lookUp(name, provider, p.path(file), key)
 		failure = cmp.Or(failure, err)
 		return value
-	}))
+	}
+	expanded := reference.ReplaceAllStringFunc(p.values[name], resolve)
+	p.values[name] = strings.TrimSpace(expanded)
 	return failure
 }
 
 // lookUp returns the value of one reference in a property.
 func (p *settings) lookUp(property, provider, path, key string) (string, error) {
-	fileInErrors := "The file that " + property + " refers to"
+	fileDescription := "The file that " + property + " refers to"
 	switch cmp.Or(p.values["config.providers."+provider+".class"], builtInProviders[provider]) {
 	case envProvider:
 		if value := os.Getenv(key); value != "" {
@@ -60,13 +62,13 @@ func (p *settings) lookUp(property, provider, path, key string) (string, error) 
 		if path == "" {
 			return "", invalid(property, "has a reference without a key. Write it as ${%s:PATH:KEY}", provider)
 		}
-		values, err := parseProperties(fileInErrors, path, properties.UTF8)
+		values, err := parseProperties(fileDescription, path, properties.UTF8)
 		if err == nil && values[key] == "" {
-			err = invalid(fileInErrors, "has no value for %q. Add it", key)
+			err = invalid(fileDescription, "has no value for %q. Add it", key)
 		}
 		return values[key], err
 	case directoryProvider:
-		content, err := readFile(fileInErrors, filepath.Join(path, key))
+		content, err := readFile(fileDescription, filepath.Join(path, key))
 		return strings.TrimRight(string(content), "\r\n"), err
 	}
 	return "", invalid(property, "uses %q of config.providers, which ballast does not support. "+

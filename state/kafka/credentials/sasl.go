@@ -116,9 +116,16 @@ func (p *settings) sasl() (*connection.SASL, error) {
 	return s, err
 }
 
+// These are the three ways to write the value of an option. Inside quotes, a backslash escapes the next character.
+const (
+	jaasDoubleQuoted = `"(?:[^"\\]|\\.)*"`
+	jaasSingleQuoted = `'(?:[^'\\]|\\.)*'`
+	jaasUnquoted     = `[^\s"';]+`
+)
+
 // jaasOptionSyntax matches one NAME=VALUE option of a login module, as Kafka's class JaasConfig
-// reads it. VALUE is in double quotes, in single quotes, or without quotes. The groups are NAME and VALUE.
-const jaasOptionSyntax = `\s+([\w.$-]+)\s*=\s*("(?:[^"\\]|\\.)*"|'(?:[^'\\]|\\.)*'|[^\s"';]+)`
+// reads it. The groups are NAME and VALUE.
+const jaasOptionSyntax = `\s+([\w.$-]+)\s*=\s*(` + jaasDoubleQuoted + `|` + jaasSingleQuoted + `|` + jaasUnquoted + `)`
 
 // jaasFlagSyntax matches the control flag that follows the name of a login module.
 const jaasFlagSyntax = `(?i:required|requisite|sufficient|optional)`
@@ -183,7 +190,7 @@ var controlEscapes = map[string]string{
 	`\a`: "\a", `\b`: "\b", `\f`: "\f", `\n`: "\n", `\r`: "\r", `\t`: "\t", `\v`: "\v",
 }
 
-// unquote returns the value of an option as Java's StreamTokenizer does.
+// unquote returns the value of an option as Java's StreamTokenizer does, but does not decode octal escapes.
 func unquote(value string) string {
 	if value[0] != '"' && value[0] != '\'' {
 		return value

@@ -29,7 +29,7 @@ var errDamaged = errors.New("is damaged, or in a format that ballast cannot read
 // decryptionError returns the error for a password that is missing or wrong.
 func (p Password) decryptionError() error {
 	switch {
-	case p.Setting == "": // No setting exists in which the user could give the password.
+	case p.Setting == "": // This kind of input has no password setting that the error could name.
 		return errors.New("is a store with a password. Use PEM, or name the store in a properties_file")
 	case p.Text == "":
 		return errors.New("is encrypted. Set " + p.Setting)
@@ -43,6 +43,7 @@ const (
 	derSequence = "\x30"
 )
 
+// open reads the input's file or text, and decodes it.
 func (in Input) open() (s store, err error) {
 	content := []byte(in.Text)
 	if in.File != "" {
@@ -50,7 +51,7 @@ func (in Input) open() (s store, err error) {
 			return s, err
 		}
 	}
-	defer in.wrapError(&err)
+	defer in.wrapError(&err) // Only the errors below lack the name of the setting.
 	switch {
 	case bytes.HasPrefix(content, []byte(jksMagic)):
 		return decodeJKS(content, in.Password)
@@ -87,7 +88,7 @@ func (in Input) keys(password Password) (keys []crypto.PrivateKey, err error) {
 	if err != nil {
 		return nil, err
 	}
-	defer in.wrapError(&err)
+	defer in.wrapError(&err) // Only the errors below lack the name of the setting.
 	for _, load := range s.keys {
 		key, err := load(password)
 		if err != nil {

@@ -58,7 +58,7 @@ func strimziTokenSource(login *settings) (TokenSource, error) {
 	if token := unprefixed.values["access.token"]; token != "" {
 		return func(context.Context) (string, error) { return token, nil }, nil
 	}
-	endpoint, err := url.Parse(login.values[strimziEndpoint])
+	endpoint, err := url.Parse(login.values[strimziEndpoint]) // This constant includes the prefix.
 	if err != nil || !isHTTP(endpoint) {
 		return nil, invalid(jaasConfig, "needs an https or http URL as %s, or oauth.access.token", strimziEndpoint)
 	}
@@ -77,5 +77,5 @@ func strimziTokenSource(login *settings) (TokenSource, error) {
 	if audience := unprefixed.values["audience"]; audience != "" {
 		c.config.EndpointParams = url.Values{"audience": {audience}}
 	}
-	return c.tokenSource(unprefixed)
+	return c.withTransport(unprefixed)
 }

@@ -113,33 +113,47 @@ func (r *cacheReader) skipCredential(keyTypeBytes int) bool {
 	hasClient := r.skipPrincipal()
 	hasServer := r.skipPrincipal()
 	return hasClient && hasServer &&
-		r.skipFields(1, keyTypeBytes) && // the session key
+		r.Skip(keyTypeBytes) && r.skipData() && // the session key
 		r.Skip(timesAndFlagsBytes) &&
 		r.skipList() && // addresses
 		r.skipList() && // authorization data
-		r.skipFields(2, 0) // two tickets, without a type
+		r.skipData() && // the ticket
+		r.skipData() // the second ticket
 }
 
-// skipFields skips count fields. Each field consists of a type, which is typeBytes long, a length and the data.
-func (r *cacheReader) skipFields(count uint32, typeBytes int) bool {
+// skipData skips a length and that many bytes.
+func (r *cacheReader) skipData() bool {
+	var length uint32
+	return r.ReadUint32(&length) && r.Skip(int(length))
+}
+
+// skipList skips a count and that many items. Each item has a type and data.
+func (r *cacheReader) skipList() bool {
+	const typeBytes = 2
+	var count uint32
+	if !r.ReadUint32(&count) {
+		return false
+	}
 	for range count {
-		var length uint32
-		if !r.Skip(typeBytes) || !r.ReadUint32(&length) || !r.Skip(int(length)) {
+		if !r.Skip(typeBytes) || !r.skipData() {
 			return false
 		}
 	}
 	return true
 }
 
-func (r *cacheReader) skipList() bool {
-	const typeBytes = 2
-	var count uint32
-	return r.ReadUint32(&count) && r.skipFields(count, typeBytes)
-}
-
 func (r *cacheReader) skipPrincipal() bool {
-	var nameType, components uint32
-	return r.ReadUint32(&nameType) && r.ReadUint32(&components) &&
-		r.skipFields(1, 0) && // the realm
-		r.skipFields(components, 0) // the parts of the name
+	var nameType, nameParts uint32
+	if !r.ReadUint32(&nameType) || !r.ReadUint32(&nameParts) {
+		return false
+	}
+	if !r.skipData() { // the realm
+		return false
+	}
+	for range nameParts {
+		if !r.skipData() {
+			return false
+		}
+	}
+	return true
 }

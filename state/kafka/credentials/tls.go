@@ -164,12 +164,7 @@ const maxFileBytes = 16 << 20
 // readFile reads the file that a setting names. Its errors do not quote the path, because a user
 // may have put the secret itself into the setting by mistake.
 func readFile(setting, path string) ([]byte, error) {
-	var content []byte
-	f, err := os.Open(path)
-	if err == nil {
-		defer f.Close()
-		content, err = io.ReadAll(io.LimitReader(f, maxFileBytes+1))
-	}
+	content, err := readAtMost(path, maxFileBytes+1)
 	if pathErr, ok := errors.AsType[*fs.PathError](err); ok {
 		return nil, invalid(setting, "cannot be read: %v. Check the path", pathErr.Err)
 	}
@@ -177,4 +172,14 @@ func readFile(setting, path string) ([]byte, error) {
 		return nil, invalid(setting, "is too large. Check the path")
 	}
 	return content, err
+}
+
+// readAtMost returns the start of a file, up to limit bytes.
+func readAtMost(path string, limit int64) ([]byte, error) {
+	f, err := os.Open(path)
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	return io.ReadAll(io.LimitReader(f, limit))
 }

@@ -228,8 +228,8 @@ type Merged struct {
 // MergedSince returns the commits of the head's branch after an ancestor, the oldest first. It leaves out
 // those that change none of the given directories. It fails as CheckAncestor does, and if git fails.
 //
-// At a merge commit, MergedSince follows the first of the parents that contains the ancestor. That can be the
-// second parent: for example, if main was merged into an older branch, and then fast-forwarded to that merge.
+// At a merge commit, MergedSince follows the first parent if the ancestor is in that parent's history. Otherwise
+// it follows the next parent whose history has the ancestor.
 func (c *Checkout) MergedSince(ctx context.Context, ancestor string, dirs ...string) (merged []Merged, err error) {
 	if ancestor == c.Head {
 		return nil, nil
@@ -257,7 +257,7 @@ func (c *Checkout) branchSince(ctx context.Context, ancestor string) (string, ma
 	if err != nil {
 		return "", nil, err
 	}
-	times := map[string]time.Time{ancestor: {}} // git does not list the ancestor itself, but containsAncestor needs it.
+	times := map[string]time.Time{}
 	parents := map[string][]string{}
 	for line := range strings.Lines(out) {
 		fields := strings.Fields(line)
@@ -268,8 +268,8 @@ func (c *Checkout) branchSince(ctx context.Context, ancestor string) (string, ma
 	}
 	// With --ancestry-path, git has listed only the commits that contain the ancestor.
 	containsAncestor := func(commit string) bool {
-		_, isListed := times[commit]
-		return isListed
+		_, isListed := parents[commit]
+		return isListed || commit == ancestor
 	}
 	var pairs strings.Builder
 	for commit := c.Head; commit != ancestor; {
@@ -306,8 +306,12 @@ func (c *Checkout) CheckAncestor(ctx context.Context, commit string) error {
 	case !objectID.MatchString(commit):
 		return merge.Unusable("%q is not a commit", commit)
 	}
-	if isOlder, err := c.isAncestor(ctx, commit, c.Head); isOlder || err != nil {
+	isOlder, err := c.isAncestor(ctx, commit, c.Head)
+	switch {
+	case err != nil:
 		return err
+	case isOlder:
+		return nil
 	}
 	isNewer, err := c.isAncestor(ctx, c.Head, commit)
 	switch {
@@ -348,8 +352,9 @@ func (c *Checkout) isAncestor(ctx context.Context, older, newer string) (bool, e
 	return err == nil, err
 }
 
-// mergeBaseSaysNo reports whether an error of git merge-base is the answer "no" about the given commits. For a
-// missing commit, merge-base has the same exit code as for a failure. So git must confirm that one is missing.
+// mergeBaseSaysNo reports whether an error of git merge-base is the answer "no" about the given commits.
+// A missing commit also counts as "no". The exit code of merge-base does not reveal that case, so each commit is
+// looked up separately.
 func (c *Checkout) mergeBaseSaysNo(ctx context.Context, mergeBaseErr error, commits ...string) bool {
 	if mergeBaseErr == nil {
 		return false

@@ -45,7 +45,8 @@ func (t *tree) version(commit, dir string, loaded *config.Loaded) *merge.Version
 	return v
 }
 
-// Read implements merge.Reader. It reads neither secrets nor environment variables.
+// Read implements merge.Reader. It reads neither secrets nor environment variables. The config.Part chooses which
+// teams and topics are read.
 //
 // The arguments commit and dir can be untrusted input, such as values from the journal. So the commit must be
 // an ancestor of the head. The directory must be the head's, or one from which the configuration has moved.
@@ -85,24 +86,49 @@ func (h *History) HasMoved(ctx context.Context, commit, dir string) (bool, error
 // EarlierLabel looks for the head's cluster block in a directory of an earlier commit, and returns the label that the
 // block had there. For example, it returns "prod" if cluster "prod" has since been renamed to "prod-eu".
 //
-// If dir is the head's directory, config.Identities.Match finds the block. For any other dir, the block must have
-// moved: dir no longer has it in the head, and it has kept its label or its id.
+// The label is meaningful only if found is true. h.Latest.Desired must not be nil.
 func (h *History) EarlierLabel(ctx context.Context, commit, dir string) (label string, found bool, err error) {
-	headBlocks := h.Latest.Desired.Identities
-	own := h.Latest.Desired.Identity()
+	if dir == h.Dir {
+		return h.labelInHeadDir(ctx, commit)
+	}
+	return h.labelInOtherDir(ctx, commit, dir)
+}
+
+// labelInHeadDir is EarlierLabel for the head's own directory.
+func (h *History) labelInHeadDir(ctx context.Context, commit string) (label string, found bool, err error) {
 	earlierBlocks, err := h.clusters(ctx, commit, h.Dir)
-	blockInHeadDir, wasInHeadDir := headBlocks.Match(own, earlierBlocks)
-	if err != nil || dir == h.Dir {
-		return blockInHeadDir.Label, wasInHeadDir, err
+	if err != nil {
+		return "", false, err
+	}
+	head := h.Latest.Desired
+	block, found := head.Identities.Match(head.Identity(), earlierBlocks)
+	return block.Label, found, nil
+}
+
+// labelInOtherDir is EarlierLabel for any other directory. It finds a block only if the block has moved from dir to
+// the head's directory. Such a block is gone from dir, and has kept its label or its id.
+func (h *History) labelInOtherDir(ctx context.Context, commit, dir string) (label string, found bool, err error) {
+	_, wasInHeadDir, err := h.labelInHeadDir(ctx, commit)
+	if err != nil {
+		return "", false, err
 	}
 	removed, err := h.removedClusters(ctx, commit, dir)
-	blockInOtherDir, hasLeft := headBlocks.Match(own, removed)
-	keepsLabel := blockInOtherDir.Label == own.Label
-	keepsID := own.ID != "" && blockInOtherDir.ID == own.ID
-	// Two directories can manage one cluster under different labels. Deleting one of them must not count as a move to
-	// the other. So the id proves nothing if the head's directory already had the cluster.
-	isSameBlock := keepsLabel || (keepsID && !wasInHeadDir)
-	return blockInOtherDir.Label, hasLeft && isSameBlock, err
+	if err != nil {
+		return "", false, err
+	}
+	own := h.Latest.Desired.Identity()
+	block, isMatch := h.Latest.Desired.Identities.Match(own, removed)
+	switch {
+	case !isMatch:
+		return "", false, nil
+	case block.Label == own.Label:
+		return block.Label, true, nil
+	case wasInHeadDir:
+		// Both directories managed the cluster, under different labels. The block in dir was deleted, not moved.
+		return block.Label, false, nil
+	}
+	keepsID := own.ID != "" && block.ID == own.ID
+	return block.Label, keepsID, nil
 }
 
 // removedClusters returns the cluster blocks that a directory has in a commit, but not in the head.
@@ -112,19 +138,28 @@ func (h *History) removedClusters(ctx context.Context, commit, dir string) (conf
 		return nil, err
 	}
 	after, err := h.clusters(ctx, h.Head, dir)
-	isRemoved := func(block config.Identity) bool {
-		_, idRemains := after.WithID(block.ID)
-		isSuccessor := func(later config.Identity) bool { return later.Label == block.Label && later.CouldBe(block) }
-		return !idRemains && !slices.ContainsFunc(after, isSuccessor)
+	if err != nil {
+		return nil, err
 	}
-	return lists.Filter(before, isRemoved), err
+	var removed config.Identities
+	for _, block := range before {
+		_, remainsByID := after.WithID(block.ID)
+		remainsByLabel := slices.ContainsFunc(after, func(later config.Identity) bool {
+			return later.Label == block.Label && later.CouldBe(block)
+		})
+		if remainsByID || remainsByLabel {
+			continue
+		}
+		removed = append(removed, block)
+	}
+	return removed, nil
 }
 
 // clusters returns the cluster blocks in a directory of a commit. For a directory without a configuration,
 // it returns none.
 func (h *History) clusters(ctx context.Context, commit, dir string) (config.Identities, error) {
 	if !filepath.IsLocal(dir) || dir != path.Clean(dir) {
-		return nil, nil
+		return nil, nil // dir can be untrusted input. No directory in a commit has such a path.
 	}
 	files, err := h.tree(ctx, commit, dir)
 	if err != nil || files.isEmpty() {
@@ -137,8 +172,13 @@ func (h *History) clusters(ctx context.Context, commit, dir string) (config.Iden
 // head's directory if the configuration was moved. lastApplied is the configuration's directory in the last
 // applied commit, or "".
 //
-// If the configuration is new, Find returns the head's directory. If its earlier place is ambiguous, the
-// error wraps merge.ErrUnusableCommit.
+// The first of these that applies is the result:
+//  1. lastApplied, if the cluster block has moved from there.
+//  2. The head's directory, if the configuration was already there.
+//  3. The only other directory from which the cluster block has moved.
+//  4. The head's directory, if the configuration is new.
+//
+// If the earlier directory is unclear, the error wraps merge.ErrUnusableCommit.
 func (h *History) Find(ctx context.Context, commit, lastApplied string) (dir string, err error) {
 	if err := h.CheckAncestor(ctx, commit); err != nil {
 		return "", err
@@ -152,20 +192,22 @@ func (h *History) Find(ctx context.Context, commit, lastApplied string) (dir str
 	if err != nil {
 		return h.Dir, err
 	}
-	// If the directory already had files and now has at most one cluster, the configuration was here all along.
-	// With several clusters, this one can have moved in from another directory.
-	if !files.isEmpty() && len(h.Latest.Clusters) <= 1 {
+	// In a directory with one cluster, any earlier files count as that cluster's configuration. In a directory with
+	// several, the earlier files can belong to the other clusters, so the cluster block itself must be found.
+	hasSeveralClusters := len(h.Latest.Clusters) > 1
+	if !files.isEmpty() && !hasSeveralClusters {
 		return h.Dir, nil
 	}
-	if _, found, err := h.EarlierLabel(ctx, commit, h.Dir); err != nil || found {
+	if _, found, err := h.labelInHeadDir(ctx, commit); err != nil || found {
 		return h.Dir, err
 	}
 	matching, possible, err := h.earlierDirs(ctx, commit)
-	// A cluster block without a label can match the unlabeled block of an unrelated directory.
+	if err != nil {
+		return "", err
+	}
+	// Without a label, even a single match is unclear: it can be the unlabeled block of an unrelated directory.
 	hasLabel := h.Latest.Desired.Cluster.Name != ""
 	switch {
-	case err != nil:
-		return "", err
 	case len(matching) == 1 && hasLabel:
 		return matching[0], nil
 	case len(matching)+len(possible) > 0:
@@ -213,13 +255,18 @@ func (h *History) earlierDirs(ctx context.Context, commit string) (matching, pos
 func (h *History) otherChangedDirs(ctx context.Context, commit string) ([]string, error) {
 	changed, err := h.entries(ctx,
 		"diff-tree", "-r", "-z", "--name-only", "--no-renames", "--diff-filter=DM", commit, h.Head)
-	changed = lists.Filter(changed, func(name string) bool { return path.Ext(name) == ".hcl" })
-	changedDirs := lists.Map(changed, path.Dir)
-	dirs := lists.SortedUnique(append(changedDirs, h.Dir)) // h.Dir is needed to recognize its teams' folders.
-	isOtherTopFolder := func(dir string) bool {
-		isTeamFolderOf := func(top string) bool { return strings.HasPrefix(dir, path.Join(top, hclfile.TeamsFolder)+"/") }
-		isTeamFolder := slices.ContainsFunc(dirs, isTeamFolderOf)
-		return dir != h.Dir && !isTeamFolder
+	if err != nil {
+		return nil, err
 	}
-	return lists.Filter(dirs, isOtherTopFolder), err
+	changed = lists.Filter(changed, func(name string) bool { return path.Ext(name) == ".hcl" })
+	changedDirs := lists.SortedUnique(lists.Map(changed, path.Dir))
+	topFolders := append([]string{h.Dir}, changedDirs...)
+	return lists.Filter(changedDirs, func(dir string) bool { return dir != h.Dir && !isInTeamsOf(topFolders, dir) }), nil
+}
+
+// isInTeamsOf reports whether dir is below the teams folder of one of the top folders.
+func isInTeamsOf(topFolders []string, dir string) bool {
+	return slices.ContainsFunc(topFolders, func(top string) bool {
+		return strings.HasPrefix(dir, path.Join(top, hclfile.TeamsFolder)+"/")
+	})
 }

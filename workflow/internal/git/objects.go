@@ -67,9 +67,11 @@ func (c *Checkout) tree(ctx context.Context, commit, dir string) (*tree, error) 
 		// Folders and missing objects have no size. A missing object causes an error when it is read.
 		o.Size, _ = strconv.ParseInt(size, 10, 64)
 		// ls-tree prints paths from the repository's root, and also lists the folders above dir. Those are skipped.
-		if name == dir {
+		switch {
+		case name == dir:
 			t.objects["."] = o
-		} else if within, isBelow := strings.CutPrefix(name, dir+"/"); isBelow || isRoot {
+		case isRoot || strings.HasPrefix(name, dir+"/"):
+			within := strings.TrimPrefix(name, dir+"/")
 			t.objects[within] = o
 			t.folders[path.Dir(within)] = append(t.folders[path.Dir(within)], o.Entry)
 		}
@@ -120,8 +122,9 @@ func (t *tree) isEmpty() bool {
 // teamFolders returns git's tree id of each team's folder, by the team's name.
 func (t *tree) teamFolders() map[string]string {
 	ids := map[string]string{}
-	for _, e := range t.folders[path.Clean(hclfile.TeamsFolder)] {
-		ids[e.Name] = t.objects[hclfile.TeamsFolder+e.Name].id
+	teams := strings.TrimSuffix(hclfile.TeamsFolder, "/")
+	for _, e := range t.folders[teams] {
+		ids[e.Name] = t.objects[teams+"/"+e.Name].id
 	}
 	return ids
 }

@@ -16,7 +16,10 @@ import (
 // git cannot read the repository, Submodules returns all empty folders to be safe.
 func Submodules(ctx context.Context, dir string) []string {
 	root, dirFromRoot := findRoot(dir)
-	if _, err := os.Stat(filepath.Join(dir, hclfile.TeamsFolder)); err != nil || root == "" {
+	if root == "" { // The directory is not in a git repository.
+		return nil
+	}
+	if _, err := os.Stat(filepath.Join(dir, hclfile.TeamsFolder)); err != nil {
 		return nil
 	}
 	c := &Checkout{Dir: dirFromRoot, root: root}

@@ -62,12 +62,19 @@ func Make(seen Observation, o Options) (*Report, error) {
 		return nil, err
 	}
 	c := checker{Observation: seen, brokers: all, stopping: stopping, accept: o.Accept, hosted: d.Cluster.Hosted}
-	partitions, accepted := c.partitionFindings()
-	controller, otherUnread := missingController(unread)
+	partitionReasons, partitionWarnings := c.partitionFindings()
+	controllerReasons, otherUnread := missingController(unread)
 	unreadReasons, unreadWarnings := c.unreadFindings(otherUnread)
 	quorumReasons, quorumWarnings := c.quorumFindings()
 	deadReasons, deadWarnings := c.deadBrokerFindings()
-	reasons := slices.Concat(controller, c.missingBrokers(), deadReasons, quorumReasons, unreadReasons, partitions)
+	reasons := slices.Concat(
+		controllerReasons,
+		c.missingBrokers(),
+		deadReasons,
+		quorumReasons,
+		unreadReasons,
+		partitionReasons,
+	)
 	if seen.Snapshot.NotOffered.Replicas && len(stopping) > 0 {
 		// No stop can be judged without the replicas, so this reason replaces all others.
 		const summary = "The cluster does not list its replicas, so the effect of a stop is unknown"
@@ -80,7 +87,7 @@ func Make(seen Observation, o Options) (*Report, error) {
 		c.emptyBrokers(d),
 		deadWarnings,
 		quorumWarnings,
-		accepted,
+		partitionWarnings,
 		unreadWarnings,
 		c.notOffered(),
 		c.uncheckedControllers(o),
@@ -160,11 +167,11 @@ func newBrokers(s *state.Snapshot, declared []config.Broker) brokers {
 	all := brokers{}
 	for _, b := range s.Brokers {
 		entry := broker{rack: b.Rack, alive: b.Alive}
-		u, isUnread := s.FindUnread(state.PartLogDirs, strconv.Itoa(int(b.ID)))
-		isCauseUnknown := u.Cause == ""
-		hasNoReply := u.Cause.IsConnectionFailure() || u.Cause == state.CauseDown || isCauseUnknown
-		if isUnread && hasNoReply {
-			entry.noAnswer = &u
+		if u, isUnread := s.FindUnread(state.PartLogDirs, strconv.Itoa(int(b.ID))); isUnread {
+			isCauseUnknown := u.Cause == "" // Then nothing proves that the broker has replied.
+			if u.Cause.IsConnectionFailure() || u.Cause == state.CauseDown || isCauseUnknown {
+				entry.noAnswer = &u
+			}
 		}
 		all[b.ID] = entry
 	}
@@ -405,7 +412,8 @@ func (c checker) unreadFindings(unread []state.Unread) (needed, notNeeded []Find
 }
 
 // isCoveredElsewhere reports whether an unread part belongs to a broker that does not answer and is not about to stop.
-// Such a part needs no finding of its own, because missingBrokers already judges that broker.
+// Such a part needs no finding of its own, because missingBrokers already judges that broker. missingBrokers skips the
+// brokers that are about to stop, so checker.needs decides about their parts.
 func (c checker) isCoveredElsewhere(u state.Unread) bool {
 	if u.What == state.PartMetadata {
 		return false // The whole verdict rests on the metadata.
@@ -452,7 +460,8 @@ func (c checker) notOffered() []Finding {
 	skipIf(s.Lacks(state.ListReassignmentsAPI), "moves in progress")
 	skipIf(s.Lacks(state.DescribeLogDirsAPI), "disks")
 	skipIf(s.LacksConfig(state.MinISRConfig), state.MinISRConfig)
-	// A cluster that lacks only DescribeQuorum uses ZooKeeper, and has no quorum to check.
+	// A cluster without DescribeQuorum normally uses ZooKeeper, and has no quorum to check. But a cluster that is
+	// hosted, or that lacks one of the features above, may have a quorum and hide it.
 	mayHideQuorum := c.hosted || len(skipped) > 0
 	skipIf(s.Lacks(state.DescribeQuorumAPI) && mayHideQuorum, "the KRaft quorum")
 	if len(skipped) == 0 {

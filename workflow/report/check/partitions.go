@@ -67,11 +67,12 @@ func (c checker) partitionFindings() (reasons, accepted []Finding) {
 	byCode := map[Code][]state.TopicPartition{}
 	for i := range c.Snapshot.Topics {
 		t := &c.Snapshot.Topics[i]
-		// If the cluster does not list its moves, a replica that a move is adding looks like one that lags. So compare
-		// with the topic's replication factor: if it is 3, a partition with 3 of 4 replicas in sync does not lag.
-		inferredFactor := 0 // It is 0 if the cluster lists its moves, or if the factor is unknown.
+		// Some clusters do not list their moves. There, a replica that a move is adding looks like a replica that lags.
+		// So a partition with as many in-sync replicas as the topic's replication factor does not count as lagging.
+		factor, comparesWithFactor := 0, false
 		if c.Snapshot.Lacks(state.ListReassignmentsAPI) {
-			inferredFactor = c.Snapshot.HostedFactor(t)
+			factor = c.Snapshot.HostedFactor(t)
+			comparesWithFactor = factor > 0 // The factor is 0 if it is unknown.
 		}
 		for j := range t.Partitions {
 			p := &t.Partitions[j]
@@ -79,7 +80,7 @@ func (c checker) partitionFindings() (reasons, accepted []Finding) {
 			if code := c.outage(t, p); code != "" {
 				byCode[code] = append(byCode[code], name)
 			}
-			isFullyReplicated := inferredFactor > 0 && len(c.inSync(p)) >= inferredFactor
+			isFullyReplicated := comparesWithFactor && len(c.inSync(p)) >= factor
 			if !isFullyReplicated && c.lags(p) {
 				byCode[Lagging] = append(byCode[Lagging], name)
 			}
@@ -110,8 +111,8 @@ func (c checker) outage(t *state.Topic, p *state.Partition) Code {
 	inSyncAfter := state.Without(inSync, c.stopping)
 	replicasAfter := state.Without(p.Replicas, c.stopping)
 
-	// If all remaining replicas are in sync and are still too few, waiting cannot help. Options.Accept covers only
-	// such an outage.
+	// Options.Accept covers only a partition that has too few replicas after the stop. All of those replicas must be
+	// in sync first.
 	allRemainingAreInSync := len(inSyncAfter) == len(replicasAfter)
 	cannotSurvive := len(replicasAfter) < needed && allRemainingAreInSync
 	isAccepted := wildcard.MatchAny(c.accept, t.Name)

@@ -1,7 +1,7 @@
 // Package check decides whether a cluster is healthy, and whether it stays so if some
 // brokers stop. It works on one observation and does no I/O.
 //
-// Read Make in check.go first. report.go has the document.
+// Read Make in check.go first. Its result is the type Report in report.go.
 package check
 
 import (
@@ -31,14 +31,15 @@ type Report struct {
 	OK bool `json:"ok"`
 	// Without lists the nodes that would stop.
 	Without []state.BrokerID `json:"without"`
-	// Removable is set if the check passes, and the nodes in Without have no replicas and are not KRaft
-	// voters. Otherwise they must be started again after the stop.
+	// Removable means that the nodes in Without can stay stopped for good: the check passes, and these nodes have no
+	// replicas and are not KRaft voters.
 	Removable bool `json:"removable,omitempty"`
 	// Reasons say why the check fails.
 	Reasons []Finding `json:"reasons"`
 	// Warnings do not fail the check.
 	Warnings []Finding `json:"warnings"`
-	// Findings are the other problems of the cluster, from package findings. They do not fail the check.
+	// Findings are the other problems of the cluster. They come from package findings, and are unrelated to this
+	// package's type Finding. They do not fail the check.
 	Findings []diag.Diagnostic `json:"findings,omitempty"`
 	// Leaders are the brokers that would lead more partitions.
 	Leaders []LeaderChange `json:"leaders"`

@@ -10,9 +10,9 @@ import (
 	"ballast/internal/phrase"
 )
 
-// racksOfSites returns the racks in which the named sites have brokers. It returns an error if a site is not
-// declared or has no brokers. A live broker that is in no site is an error too, because it could stop with any
-// site.
+// racksOfSites returns the rack of each broker in the named sites, so a rack can appear more than once. It returns
+// an error if a site is not declared or has no brokers. A live broker without a known site is an error too, because
+// that broker might belong to one of the named sites.
 func (all brokers) racksOfSites(declared config.Sites, names []string) (racks []string, err error) {
 	for _, name := range names {
 		if declared.Named(name) == nil {

@@ -24,7 +24,7 @@ const (
 func aclDifference(e *plans.Edit) Item {
 	item := Item{Kind: ACLMissing, Principal: e.Access.Principal, Team: e.Access.Team, acl: *e.ACL}
 	item.Detail = e.Item + " is declared, but the cluster does not have this ACL"
-	if isRevocation := e.After == plans.Absent; isRevocation {
+	if e.After == plans.Absent { // The plan revokes the ACL.
 		item.Kind, item.Detail = ACLSurplus, e.Item+" is allowed, but not declared"
 		if e.ACL.Deny {
 			item.Detail = e.Item + " exists, but is not declared"
@@ -33,8 +33,8 @@ func aclDifference(e *plans.Edit) Item {
 	return item
 }
 
-// UndeclaredPrincipal is a principal with ACLs that no block manages. These ACLs are not drift, since apply
-// would not remove them.
+// UndeclaredPrincipal is a principal with ACLs that no block manages. A block may still declare other ACLs of the
+// same principal. The unmanaged ACLs are not drift, since apply would not remove them.
 type UndeclaredPrincipal struct {
 	config.Grantee
 	ACLs []state.ACL `json:"acls"`
@@ -44,21 +44,21 @@ type UndeclaredPrincipal struct {
 }
 
 // AddUndeclaredAccess adds the ACLs that no block manages, as far as the targets select them. Call it before
-// AddOpenChanges.
+// AddOpenChanges, which drops the principals that an open change covers.
 //
 // Most such ACLs are only listed in Principals. They are drift if they give a declared principal access to another
 // team's resources. For example, team shop declares User:shop, and somebody lets that user read a topic of team pay.
 // That ACL is drift of team pay. No plan revokes it, because shop's folder must not affect pay's resources.
 func (r *Report) AddUndeclaredAccess(d *config.Desired, s *state.Snapshot, targets []string) {
-	foldersOf := map[string][]string{} // For each principal, the folders whose files declare it.
+	teamsOf := map[string][]string{} // For each principal, the teams that declare it. "" is the top folder.
 	for _, p := range d.Principals {
-		foldersOf[p.Name] = append(foldersOf[p.Name], p.Folder)
+		teamsOf[p.Name] = append(teamsOf[p.Name], p.Folder)
 	}
 	isTargeted := matcherOf(d, targets)
 	r.Principals = undeclaredPrincipals(d, s.Access)
 	for i := range r.Principals {
 		p := &r.Principals[i]
-		if declaredIn, isDeclared := foldersOf[p.Principal]; isDeclared {
+		if declaredIn, isDeclared := teamsOf[p.Principal]; isDeclared {
 			p.Vital = true
 			r.moveCrossTeamGrants(d, p, declaredIn, isTargeted)
 		}
@@ -70,7 +70,7 @@ func (r *Report) AddUndeclaredAccess(d *config.Desired, s *state.Snapshot, targe
 }
 
 // moveCrossTeamGrants removes from p.ACLs each ACL that gives access to a team's resources. If the targets select
-// that team, it adds the ACL to r.Durable as drift. The argument declaredIn lists the folders that declare p.
+// that team, it adds the ACL to r.Durable as drift. The argument declaredIn lists the teams that declare p.
 func (r *Report) moveCrossTeamGrants(
 	d *config.Desired, p *UndeclaredPrincipal, declaredIn []string, isTargeted func(plans.Address) bool,
 ) {
@@ -94,9 +94,12 @@ func (r *Report) moveCrossTeamGrants(
 
 // teamsExposedBy returns the teams whose resources an undeclared ACL gives access to.
 //
-// If one team owns all resources of the ACL, owner names that team, and it is the only result. Otherwise owner is "",
-// and the ACL's pattern is compared with each team's topics. The teams in declaredIn are skipped, because the
-// principal is their own. For example, if team shop declares User:shop, an ACL on "*" exposes team pay, but not shop.
+// If one team owns all resources of the ACL, owner names that team, and it is the only result. That team does not
+// manage the ACL, or the ACL would not be undeclared.
+//
+// Otherwise owner is "", and the ACL's pattern is compared with each team's topic globs. These globs also cover the
+// team's groups and transactional ids. The teams in declaredIn are skipped, because the principal is their own.
+// For example, if team shop declares User:shop, an ACL on "*" exposes team pay, but not shop.
 func teamsExposedBy(d *config.Desired, acl state.ACL, owner string, declaredIn []string) (teams []string) {
 	if owner != "" {
 		return []string{owner}

@@ -32,8 +32,8 @@ func imbalance(p *plans.Plan) []Item {
 		}
 	}
 	item := Item{Kind: Unbalanced, Detail: "the load is uneven; balancing would " + action}
-	// Suggest the balance command only if nothing else in the plan shifts load. The balancing moves assume that the
-	// plan's other changes are made, so a command that only balances might find nothing to do.
+	// The imbalance may arise only from the plan's other changes, such as the deletion of a topic. The balance command
+	// does not make those changes, and might find nothing to do. So suggest it only if no other change shifts load.
 	if !slices.ContainsFunc(p.Changes, shiftsLoadForOtherReason) {
 		item.Remedies = toFinish(phrase.BalanceCommand)
 	}

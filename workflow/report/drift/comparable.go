@@ -65,8 +65,8 @@ func hasOtherHostedFactor(d *config.Desired, t *config.Topic, s *state.Snapshot)
 	return bothAreKnown && factor != t.ReplicationFactor
 }
 
-// unplannable returns the differences within scope that the plan lacks, because Comparable has dropped their
-// declarations.
+// unplannable returns the differences in partition counts and replication factors that Comparable hides from the
+// plan. It returns only those within scope.
 func unplannable(d *config.Desired, s *state.Snapshot, scope plans.Scope) (items []Item) {
 	for i := range d.Topics {
 		t := &d.Topics[i]

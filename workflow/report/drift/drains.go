@@ -22,7 +22,7 @@ func servesOnlyBrokers(topic string, a *plans.Assignment) bool {
 }
 
 // onlyReordersFollowers reports whether an assignment keeps the brokers and the leader, as in [1 2 3] to [1 3 2].
-// A plan can still have one after a demotion, because a demotion does not reorder the followers of a moving partition.
+// Such an assignment can be left over if a broker was demoted while the partition was moving.
 func onlyReordersFollowers(a *plans.Assignment) bool {
 	return state.SameSet(a.Before, a.After) && a.Before[0] == a.After[0] && a.LeaderBefore == a.LeaderAfter
 }
@@ -33,8 +33,8 @@ func unfinishedDrains(p *plans.Plan) (items []Item) {
 		partitions int
 		bytes      int64
 		topics     map[string]bool
-		// isLasting is false if only the order of followers differs.
-		isLasting bool
+		// onlyReorders is true if all of the assignments only reorder followers.
+		onlyReorders bool
 	}
 	workLeft := map[plans.Address]*work{} // The key is the block that asks for the work.
 	for _, c := range p.Changes {
@@ -45,10 +45,10 @@ func unfinishedDrains(p *plans.Plan) (items []Item) {
 			distinctCauses := slices.Compact(slices.Sorted(slices.Values(a.Causes)))
 			for _, cause := range distinctCauses {
 				if workLeft[cause] == nil {
-					workLeft[cause] = &work{topics: map[string]bool{}}
+					workLeft[cause] = &work{topics: map[string]bool{}, onlyReorders: true}
 				}
 				w := workLeft[cause]
-				w.isLasting = w.isLasting || !onlyReordersFollowers(&a)
+				w.onlyReorders = w.onlyReorders && onlyReordersFollowers(&a)
 				w.partitions++
 				w.bytes += a.CopySize().Bytes
 				w.topics[c.Topic] = true
@@ -77,7 +77,7 @@ func unfinishedDrains(p *plans.Plan) (items []Item) {
 			Count:       w.partitions,
 			Detail:      detail,
 			Remedies:    toFinish(phrase.ApplyBrokersCommand(b.ID)),
-			isTemporary: !w.isLasting,
+			isTemporary: w.onlyReorders,
 		})
 	}
 	return items
@@ -113,7 +113,7 @@ func (r *Report) SuggestRepairs(d *config.Desired) {
 func (r *Report) SuggestResume(stopped *plans.Plan) {
 	for i, item := range r.Durable {
 		isRepair := slices.ContainsFunc(item.Remedies, func(remedy diag.Remedy) bool { return remedy.Repairs })
-		canFinish := item.unmet == ""
+		canFinish := item.unmet == "" // unmet is set if no plan can complete the drain now.
 		isPlainDrain := item.Kind == Drain && !isRepair
 		if isPlainDrain && canFinish && slices.Contains(stopped.Drains(), plans.BrokerAddress(*item.Broker)) {
 			r.Durable[i].Remedies = toFinish(phrase.ResumeCommand)

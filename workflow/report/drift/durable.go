@@ -26,7 +26,9 @@ func differencesOf(p *plans.Plan) []Item {
 			valuesUnknown[entity.Block] = true
 		}
 	}
-	var moves topicMoves // The edits of one topic are consecutive. This collects the moves of the current topic.
+	// The edits of one topic are consecutive, and share one Change. Other edits have a nil Change. The loop collects
+	// the moves of a topic, and reports them together once it is past that topic.
+	var moves topicMoves
 	for e := range p.Edits() {
 		if isPastCurrentTopic := e.Change != moves.change; isPastCurrentTopic {
 			items = append(items, moves.differences()...)
@@ -82,9 +84,8 @@ func isCordonUnknown(p *plans.Plan, broker plans.Address) bool {
 // differenceOf returns the difference that an edit removes, or none if it is reported elsewhere.
 func differenceOf(e *plans.Edit) []Item {
 	item := Item{Topic: e.Topic()}
-	shouldExist := e.After == plans.Present // Only the cases for a topic and for a cordon use this.
 	switch {
-	case e.Field == plans.FieldExists && shouldExist:
+	case e.Field == plans.FieldExists && e.After == plans.Present:
 		item.Kind, item.Detail = Missing, "the topic does not exist"
 		item.Count = e.Change.Partitions.After
 	case e.Field == plans.FieldExists:
@@ -97,7 +98,7 @@ func differenceOf(e *plans.Edit) []Item {
 	case e.Field == plans.FieldConfig:
 		item.Kind, item.Detail = Config, e.Config.DescribeDrift()
 		item.Name = e.Item
-	case e.Field == plans.FieldCordon && shouldExist:
+	case e.Field == plans.FieldCordon && e.After == plans.Present:
 		item.Kind, item.Broker = Cordon, &e.Broker.ID
 		item.Detail = e.Address.Words() + " is not cordoned, although its block has drain = true"
 		// Operators remove cordons by hand. That does no harm by itself. If the broker then gets a replica,
@@ -203,8 +204,8 @@ func (m *topicMoves) describe(a *plans.Assignment) string {
 	return fmt.Sprintf("is on %v, which breaks its replicas rules", a.Before)
 }
 
-// fullestDomain looks at the racks or sites from which an assignment removes a replica. It returns the one that has
-// the most replicas of the partition now, and their number. The number is 0 if no rack or site loses a replica.
+// fullestDomain returns the rack or site with the most replicas before an assignment, and the number of those
+// replicas. It considers only racks or sites that lose a replica. If there are none, it returns "" and 0.
 func (m *topicMoves) fullestDomain(a *plans.Assignment, domainOf func(plans.Broker) string) (name string, most int) {
 	before, after := map[string]int{}, map[string]int{}
 	for _, b := range m.brokers {

@@ -14,8 +14,8 @@ import (
 
 // This file has the temporary differences that concern the health of brokers and partitions.
 
-// healthKinds are the kinds of temporary differences of partitions. The field code names the finding that
-// lists the affected partitions. InFlight has no such finding.
+// healthKinds are the kinds of temporary differences of partitions. Each has the code of the finding that lists
+// the affected partitions. InFlight has no such finding.
 var healthKinds = []struct {
 	kind       Kind
 	code, text string
@@ -58,6 +58,7 @@ func (r *Report) addFindings(found []findings.Finding, s *state.Snapshot, scope 
 	r.isStanding = map[string]bool{}
 	for _, f := range found {
 		isPartitionHealth := f.Kind() == diag.Outage || f.Kind() == diag.Degraded
+		// Unhealthy partitions and down brokers became items above. addLogDirs adds the items for failed log dirs.
 		isReportedAsItem := isPartitionHealth || f.Code == findings.BrokerDown || f.Code == findings.LogDirFailed
 		if !isReportedAsItem && f.Concerns(scope.Has) {
 			r.Warnings = append(r.Warnings, f.Warning())

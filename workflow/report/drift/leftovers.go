@@ -11,8 +11,7 @@ import (
 	"ballast/state"
 )
 
-// These are the kinds of leftovers, which are settings that maintenance has left behind. An item of the kind
-// Cordon can also be a leftover.
+// A leftover is a setting that maintenance has left behind. Its Kind is Cordon, or one of these.
 const (
 	// Throttle means that a throttle is set although nothing moves.
 	Throttle Kind = "throttle"
@@ -67,11 +66,11 @@ func mayBeMoving(s *state.Snapshot) bool {
 	return s.MovesUnknown()
 }
 
-// leftoverThrottles returns the throttles of single brokers and topics, unless a move or a refill could need
-// them.
-//
-// A topic's list of throttled replicas is harmful, because it slows the recovery of the listed replicas. The list "*"
-// does not count, since it is set on purpose. A broker's throttle rate is harmless: it limits only listed replicas.
+// leftoverThrottles returns the throttles of single brokers and topics. It returns none while replicas may be
+// moving, or while a throttled broker fetches its data again (a refill).
+//   - A broker's rate is harmless. A rate alone does not slow replication.
+//   - A topic's list of throttled replicas is harmful, because it slows the recovery of those replicas. The list "*"
+//     is an exception, since it is set on purpose.
 func leftoverThrottles(s *state.Snapshot) (items []Item) {
 	if mayBeMoving(s) || len(temporary.RefillThrottles(s)) > 0 {
 		return nil
@@ -93,20 +92,21 @@ func leftoverThrottles(s *state.Snapshot) (items []Item) {
 }
 
 // lowMinISRs returns the undeclared topics whose min.insync.replicas is below the inherited value. Apply lowers the
-// value during some copies, and cannot restore it if the journal is lost. A low value does not count as harmful if the
-// topic needs no declaration (see config.Desired.Expects), because its application may have chosen it.
+// value during some copies, and cannot restore it if the journal is lost.
 func lowMinISRs(s *state.Snapshot, d *config.Desired) (items []Item) {
 	topics, inherited := temporary.LowMinISRs(s)
 	for _, t := range topics {
 		if !d.Mentions(t.Name) {
 			own, _ := t.MinISR()
 			detail := fmt.Sprintf("%s is %d, below the inherited %d", state.MinISRConfig, own, inherited)
+			// Kafka or an application owns a topic that is expected to be undeclared. That owner may want a low value.
+			hasOtherOwner := d.Expects(t)
 			items = append(items, Item{
 				Kind:    LowMinISR,
 				Topic:   t.Name,
 				Name:    state.MinISRConfig,
 				Detail:  detail,
-				harmful: !d.Expects(t),
+				harmful: !hasOtherOwner,
 			})
 		}
 	}

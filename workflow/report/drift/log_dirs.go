@@ -19,7 +19,7 @@ const (
 	LogDirMove Kind = "log_dir"
 )
 
-// addLogDirs adds the failed log dirs, and the plan's moves between log dirs.
+// addLogDirs adds the failed log dirs, and the plan's moves between log dirs. It also fills r.withLogDirs.
 func (r *Report) addLogDirs(p *plans.Plan, s *state.Snapshot, d *config.Desired) {
 	offlineReplicas := map[state.BrokerID]int{}
 	for _, partition := range s.Partitions {

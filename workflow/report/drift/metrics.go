@@ -102,8 +102,8 @@ func (m metrics) addDrift(r *Report) {
 			acls.WithLabelValues(item.Team, sanitizeLabel(item.Principal), string(item.Kind)).Inc()
 		}
 	}
-	// Blocked changes of access are counted separately. If such a change removes a principal's last block, nothing
-	// is declared to compare with, so r.Durable has no difference for it.
+	// r.Durable can miss a blocked change of access, such as one that removes a principal from the files.
+	// So all blocked changes of access are counted under a kind of their own.
 	for _, c := range r.Blocked {
 		if c.Address.Block() == "principal" {
 			changes.WithLabelValues("", "", "blocked_access").Inc()
@@ -137,7 +137,7 @@ func (m metrics) gaugeIfKnown(name, help string, value float64, isIncomplete boo
 
 func (m metrics) addPending(r *Report) {
 	var oldest int64
-	// Jobs retry every change whose Cause is "pending", even one in r.Blocked. So such a change counts here too.
+	// A blocked change needs a person. But if its Cause is "pending", jobs still retry it, so it counts here too.
 	isRetried := func(c OpenChange) bool { return c.Cause == causePending }
 	pending := slices.Concat(r.Pending, lists.Filter(r.Blocked, isRetried))
 	for _, change := range pending {

@@ -27,8 +27,8 @@ type OpenChange struct {
 
 const causePending = "pending"
 
-// AddOpenChanges lists the open changes. A blocked change counts as drift. A pending change needs no action, so the
-// differences that it will fix are removed from the report.
+// AddOpenChanges adds the open changes to the report. A blocked change counts as drift. A pending change needs no
+// action, so the differences that it will fix are removed from the report.
 func (r *Report) AddOpenChanges(open []merge.Open, now time.Time) {
 	if len(open) == 0 {
 		return
@@ -49,12 +49,14 @@ func (r *Report) AddOpenChanges(open []merge.Open, now time.Time) {
 }
 
 func describeOpen(change merge.Open, now time.Time) OpenChange {
+	// A run records the reason when it ends, so a change can have none yet.
+	const reasonIfUnfinished = "a run has started it, and has not ended"
 	return OpenChange{
 		Key:        change.Key,
 		Cause:      cmp.Or(string(change.Cause), causePending),
 		Opened:     change.Opened.UTC().Format(time.RFC3339),
 		AgeSeconds: int64(max(0, now.Sub(change.Opened).Seconds())),
-		Reason:     cmp.Or(change.Reason, "a run has started it, and has not ended"),
+		Reason:     cmp.Or(change.Reason, reasonIfUnfinished),
 		Target:     change.Target,
 	}
 }

@@ -34,7 +34,7 @@ type Report struct {
 	// Leftovers has settings that maintenance may have left behind. Apply does not remove them.
 	Leftovers []Item `json:"leftovers"`
 	// FinishApply is the command that continues a stopped apply which still has throttles, or nil.
-	// `ballast throttle clear` would keep those throttles.
+	// The report suggests this command, because `ballast throttle clear` does not remove those throttles.
 	FinishApply phrase.Command `json:"-"`
 	// Exempt has the differences that do not count as drift, because the files exclude them or the declared
 	// state is impossible. An example is another leader for a partition with a single replica.
@@ -67,7 +67,7 @@ type Report struct {
 	isStanding map[string]bool
 	// withLogDirs has the brokers with several log dirs or a failed one, which get metrics per log dir.
 	withLogDirs []state.Broker
-	// toleratesErrors is true if the report has no targets, and every error belongs to a team. Failed is then false.
+	// toleratesErrors is true if every error belongs to a team, and no -target limits the report. See Report.Failed.
 	toleratesErrors bool
 }
 
@@ -124,8 +124,10 @@ const (
 	// Order means that the replicas are on the right brokers, but in the wrong order. The preferred leader
 	// can therefore be wrong.
 	Order Kind = "order"
-	// Cordon means that a broker is cordoned although its block has drain = false. The kind is also used for a
-	// missing cordon, which is a temporary difference, and for an undeclared one, which is a leftover.
+	// Cordon means that a broker's cordon is not as declared. There are three cases:
+	//   - lasting: the broker is cordoned although its block has drain = false;
+	//   - temporary: a cordon is missing;
+	//   - leftover: a cordon is not declared.
 	Cordon Kind = "cordon"
 )
 
@@ -199,7 +201,7 @@ func Make(tool string, p *plans.Plan, s *state.Snapshot, d *config.Desired) *Rep
 	return r
 }
 
-// onlyRefusesChange reports whether a diagnostic refuses a change without hiding the difference from the report.
+// onlyRefusesChange reports whether a diagnostic only forbids a change. The report can still show the difference.
 func onlyRefusesChange(d diag.Diagnostic) bool {
 	if planContinues := d.LeftOut != ""; planContinues {
 		return true
@@ -209,8 +211,7 @@ func onlyRefusesChange(d diag.Diagnostic) bool {
 		return true
 	case "policy":
 		// A policy about the whole plan can refuse all changes of a team. That counts as an error of the team.
-		refusesWholeTeam := plans.Address(d.Address).Block() == "team"
-		return !refusesWholeTeam
+		return plans.Address(d.Address).Block() != "team"
 	}
 	return false
 }

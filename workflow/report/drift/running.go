@@ -7,12 +7,12 @@ import (
 	"ballast/planner/plans"
 )
 
-// MarkInProgress moves the differences that a running apply is removing from Durable to Transient, so that a
-// normal apply raises no drift alert. The argument is the plan of that apply.
+// MarkInProgress keeps a running apply from raising a drift alert. It finds the differences that the apply is working
+// on, and moves them from r.Durable to r.Transient. The argument is the plan of that apply.
 func (r *Report) MarkInProgress(running *plans.Plan) {
 	planned := map[string]bool{} // The keys come from changeKey.
 	work := differencesOf(running)
-	for _, move := range running.LogDirMoves {
+	for _, move := range running.LogDirMoves { // differencesOf skips these moves.
 		work = append(work, Item{Kind: LogDirMove, Broker: &move.Broker})
 	}
 	for _, item := range work {
@@ -25,7 +25,8 @@ func (r *Report) MarkInProgress(running *plans.Plan) {
 	}
 	durable := []Item{}
 	for _, item := range r.Durable {
-		isBeingRemoved := planned[item.changeKey()] && item.unmet != plans.Blocked
+		needsPerson := item.unmet == plans.Blocked // Somebody must change the files or the cluster first.
+		isBeingRemoved := planned[item.changeKey()] && !needsPerson
 		if !isBeingRemoved {
 			durable = append(durable, item)
 			continue

@@ -26,15 +26,16 @@ func (r *Report) AddOwners(d *config.Desired, s *state.Snapshot, targets []strin
 			}
 		}
 	}
-	// One team's error does not fail the report for the other teams. With targets, every error fails the report.
-	r.toleratesErrors = len(targets) == 0
+	everyErrorHasTeam := true
 	for _, failure := range r.Diagnostics {
 		if team := plans.Address(failure.Address).Team(d); team != "" {
 			r.BrokenTeams = append(r.BrokenTeams, team)
 		} else {
-			r.toleratesErrors = false
+			everyErrorHasTeam = false
 		}
 	}
+	// One team's error does not fail the report for the other teams. With targets, every error fails the report.
+	r.toleratesErrors = everyErrorHasTeam && len(targets) == 0
 	r.BrokenTeams = lists.SortedUnique(r.BrokenTeams)
 	isTargeted := matcherOf(d, targets)
 	usage := findings.NewUsage(d, s)
@@ -57,7 +58,7 @@ func matcherOf(d *config.Desired, targets []string) func(plans.Address) bool {
 }
 
 // Failed reports whether the report has an error that does not belong to a team. With targets, any error
-// counts.
+// counts. Call AddOwners first, which finds the team of each error.
 func (r *Report) Failed() bool { return r.Errored && !r.toleratesErrors }
 
 // countUnmanaged counts the topics without a block, including those that need none.

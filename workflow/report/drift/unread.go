@@ -56,17 +56,18 @@ func mayHideDrift(s *state.Snapshot, u state.Unread) bool {
 	switch u.What {
 	case state.PartMetadata:
 		return true
-	// Denied access to a topic does not count, because it is common to have rights only on the declared topics.
 	case state.PartTopic, state.PartTopicConfig:
+		// Denied access to a topic does not count, because it is common to have rights only on the declared topics.
 		mayBeDenial := u.Cause.IsDenial() || u.Cause == "" // An empty cause is unknown.
 		return !mayBeDenial
-	// A topic's throttle counts as drift only if nothing moves. So unknown moves matter only if a topic has one.
 	case state.PartReassignments:
+		// A throttled topic counts as drift only if nothing moves. So unread moves matter only if a topic is throttled.
 		return slices.ContainsFunc(s.Topics, func(t state.Topic) bool {
 			return t.Config[state.LeaderList].Value != "" || t.Config[state.FollowerList].Value != ""
 		})
-	// A failed log dir counts as drift. The broker probably has one if it is alive but has offline replicas.
 	case state.PartLogDirs:
+		// A failed log dir counts as drift. Offline replicas on a live broker are a sign of a failed log dir.
+		// UnexpectedUnread has already left out the brokers that are down.
 		id, _ := u.Broker()
 		for _, p := range s.Partitions {
 			if slices.Contains(p.Offline, id) {

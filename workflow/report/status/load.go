@@ -32,9 +32,10 @@ const topPartitions = 5
 // addUsage adds the disk use and traffic of each broker, the load after a failure, and the largest and busiest
 // partitions.
 func (rep *Report) addUsage(snap *state.Snapshot, d *config.Desired) {
-	layout := snap // The report is about the replicas where they are now, not where a plan would put them.
-	network := snap.NetworkUsage(layout)
-	disks := state.NewDiskForecast(snap, layout, d.DiskOf)
+	// The calculations below take a placement of replicas, which could be a planned one. A report uses the current one.
+	currentPlacement := snap
+	network := snap.NetworkUsage(currentPlacement)
+	disks := state.NewDiskForecast(snap, currentPlacement, d.DiskOf)
 	for i := range rep.Brokers {
 		b := &rep.Brokers[i]
 		b.Usage = network[b.ID]
@@ -42,7 +43,7 @@ func (rep *Report) addUsage(snap *state.Snapshot, d *config.Desired) {
 			b.DiskPercent = disks.Broker(b.ID).UsedPercent()
 		}
 	}
-	rep.Failover = snap.Failover(layout, d.Sites.Of)
+	rep.Failover = snap.Failover(currentPlacement, d.Sites.Of)
 	rep.Largest = heaviest(snap, func(p *state.Partition) int64 { return p.Size.Bytes })
 	traffic := func(p *state.Partition) int64 { return p.WriteRate.BytesPerSecond + p.ReadRate.BytesPerSecond }
 	rep.Busiest = heaviest(snap, traffic)

@@ -22,7 +22,7 @@ type Progress struct {
 	// Rate is the bytes per second since the previous report, or nil if unknown.
 	Rate *float64 `json:"bytes_per_second,omitempty"`
 	// Left is the number of seconds that remain at that rate. It is never less than the time that any single
-	// copy needs.
+	// copy needs. It is nil if Rate is nil, or if the apply waits for a broker that is down.
 	Left *float64 `json:"left_seconds,omitempty"`
 
 	// Pace is the throttle's state as the apply last recorded it. It is nil unless the apply is running.
@@ -102,7 +102,8 @@ func (p *Progress) addRate(earlier *Progress, seconds float64) {
 	p.Rate = &rate
 	waitsForDownBroker := p.Pace != nil && len(p.Pace.Down) > 0
 	if !waitsForDownBroker { // Nobody knows when a broker comes back, so Left then stays unknown.
-		p.Left = new(float64(p.Bytes-p.BytesDone) / rate)
+		secondsLeft := float64(p.Bytes-p.BytesDone) / rate
+		p.Left = &secondsLeft
 	}
 }
 

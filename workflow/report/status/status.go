@@ -147,7 +147,8 @@ type Copy struct {
 	Of    *int64 `json:"leader_bytes,omitempty"`
 	// Rate is the bytes per second since the previous report, or nil if unknown.
 	Rate *float64 `json:"bytes_per_second,omitempty"`
-	// Left is the number of seconds that remain at that rate. It is nil if the copy does not advance.
+	// Left is the number of seconds that remain at that rate. It is nil if the copy does not advance, if the
+	// replica is in sync, or if the total is unknown.
 	Left *float64 `json:"left_seconds,omitempty"`
 }
 
@@ -227,7 +228,7 @@ func OfSnapshot(snap *state.Snapshot, d *config.Desired) *Report {
 	rep := newReport(snap, snap.TakenAt)
 	rep.describe(snap, d, journal.Empty(), savedSizes(snap))
 	if len(rep.Moves)+len(rep.LogDirMoves)+len(rep.Throttles) > 0 {
-		// Only the journal could show whether these moves and throttles are ballast's own, so say why it is missing.
+		// Only the journal shows whose moves and throttles these are. This text follows "Cannot read the journal".
 		rep.JournalError = "A snapshot does not have it."
 	}
 	return rep
@@ -269,9 +270,10 @@ func (rep *Report) describe(snap *state.Snapshot, d *config.Desired, recorded *j
 	rep.addSites(snap, d)
 }
 
-// readJournal adds the state of the last apply to the report, and returns the journal's contents. The
-// argument began is when the reading of the cluster started. Moves of ballast that have finished since then stay in
-// the result, because the snapshot can still show them.
+// readJournal adds the state of the last apply to the report, and returns the journal's contents.
+//
+// The argument began is when the snapshot was started. A move that has finished since then can still be in the
+// snapshot, so the returned contents still list that move.
 func (rep *Report) readJournal(ctx context.Context, j *journal.Journal, began time.Time) *journal.State {
 	rep.Journal = j.Name()
 	recorded, err := j.ReadAsOf(ctx, began)
@@ -329,8 +331,8 @@ func (rep *Report) readSizes(ctx context.Context, c Cluster, snap *state.Snapsho
 	return s, err
 }
 
-// savedSizes estimates the sizes from a snapshot file. It assumes that each replica is as large as its
-// leader's.
+// savedSizes returns the sizes that a snapshot file has. The sizes of brokers are estimates. The sizes of replicas
+// are only those that moves need: the leader's, and the bytes copied so far.
 func savedSizes(snap *state.Snapshot) sizes {
 	s := sizes{replicas: map[replica]int64{}, brokers: map[state.BrokerID]int64{}}
 	loads := snap.Loads()
@@ -361,7 +363,7 @@ func (rep *Report) addFindings(causes, others []findings.Finding) {
 	rep.NotPreferred = findings.PartitionsOf(found, findings.NotPreferred)
 }
 
-func (rep *Report) addMoves(snap *state.Snapshot, recorded *journal.State, sizes map[replica]int64) {
+func (rep *Report) addMoves(snap *state.Snapshot, recorded *journal.State, bytesOf map[replica]int64) {
 	alive := snap.LiveBrokers()
 	for tp, p := range snap.Partitions {
 		if !p.InFlight() {
@@ -377,20 +379,28 @@ func (rep *Report) addMoves(snap *state.Snapshot, recorded *journal.State, sizes
 		m.Ours = recorded.OwnsMove(tp, m.Target)
 		for _, b := range p.Adding {
 			c := Copy{Broker: b, Alive: slices.Contains(alive, b), InSync: slices.Contains(p.ISR, b)}
-			if n, ok := sizes[replica{tp, b}]; ok {
-				c.Bytes = &n
+			copied, isKnown := bytesOf[replica{tp, b}]
+			if isKnown {
+				c.Bytes = &copied
 			}
-			if ofLeader, ok := sizes[replica{tp, p.Leader}]; ok {
-				// With tiered storage, a new replica can skip a part of the leader's log. If it has copied more than
-				// expected, the total grows to match: the report shows 5 of 5 GB instead of 5 of 4 GB.
-				needed := ofLeader - p.Skipped
-				copied := min(ofLeader, sizes[replica{tp, b}])
-				c.Of = new(max(needed, copied))
+			if leaderBytes, ok := bytesOf[replica{tp, p.Leader}]; ok {
+				c.Of = new(totalToCopy(leaderBytes, p.Skipped, copied))
 			}
 			m.Copies = append(m.Copies, c)
 		}
 		rep.Moves = append(rep.Moves, m)
 	}
+}
+
+// totalToCopy returns how many bytes a new replica copies in all. That is the leader's log, without the bytes that
+// the replica skips because they are in tiered storage.
+//
+// If the replica has already copied more, the total grows to match, up to the size of the leader's log. So the report
+// shows 5 of 5 GB instead of 5 of 4 GB.
+func totalToCopy(leaderBytes, skipped, copied int64) int64 {
+	expected := leaderBytes - skipped
+	cappedCopied := min(copied, leaderBytes)
+	return max(expected, cappedCopied)
 }
 
 // addRates calculates the speed of each copy since an earlier report, which can be nil.
@@ -429,7 +439,7 @@ func (rep *Report) addRates(previous *Report) {
 	}
 }
 
-func (rep *Report) addBrokers(snap *state.Snapshot, sizes map[state.BrokerID]int64) {
+func (rep *Report) addBrokers(snap *state.Snapshot, bytesOf map[state.BrokerID]int64) {
 	loads := snap.Loads()
 	for _, b := range snap.Brokers {
 		s := Broker{
@@ -441,7 +451,7 @@ func (rep *Report) addBrokers(snap *state.Snapshot, sizes map[state.BrokerID]int
 			Cordoned: b.Cordoned,
 			LogDirs:  []LogDir{},
 		}
-		if n, ok := sizes[b.ID]; ok {
+		if n, ok := bytesOf[b.ID]; ok {
 			s.Bytes = &n
 		}
 		rep.Brokers = append(rep.Brokers, s)

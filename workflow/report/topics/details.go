@@ -14,7 +14,7 @@ type Details struct {
 	Partitions []Partition                  `json:"partitions"`
 }
 
-// Partition is the state of one partition. Its fields are those of state.Partition.
+// Partition is the state of one partition. Its values come from state.Partition.
 type Partition struct {
 	ID       int32            `json:"id"`
 	Leader   state.BrokerID   `json:"leader"`

@@ -121,8 +121,9 @@ func Make(d *config.Desired, s *state.Snapshot, o Options) (*Report, error) {
 		if isAskedForByName && !o.ByTeam {
 			t.Details = detailsOf(d, &s.Topics[i])
 		}
-		isUsed := orMinusOne(t.Writes) > 0 || orMinusOne(t.Reads) > 0 || len(s.Topics[i].Members) > 0
-		isFullyMeasured := t.Writes != nil && t.Reads != nil && t.TrafficSeconds >= r.TrafficSeconds
+		isUsed := isPositive(t.Writes) || isPositive(t.Reads) || len(s.Topics[i].Members) > 0
+		coversWholePeriod := t.TrafficSeconds >= r.TrafficSeconds
+		isFullyMeasured := t.Writes != nil && t.Reads != nil && coversWholePeriod
 		if o.Idle && isUsed {
 			continue
 		}
@@ -132,7 +133,7 @@ func Make(d *config.Desired, s *state.Snapshot, o Options) (*Report, error) {
 		}
 		r.Topics = append(r.Topics, t)
 	}
-	if r.Unmeasured > 0 && !hasRates(s) { // Unmeasured is above 0 only with Options.Idle.
+	if o.Idle && r.Unmeasured > 0 && !hasRates(s) {
 		return nil, errors.New("the traffic is unknown, so ballast cannot find idle topics\nMeasure it with -traffic day")
 	}
 	slices.SortStableFunc(r.Topics, func(a, b Topic) int { return largestFirst(a.Load, b.Load) })
@@ -224,6 +225,9 @@ func ifKnown(n int64, known bool) *int64 {
 	}
 	return &n
 }
+
+// isPositive reports whether a figure is known and above 0.
+func isPositive(n *int64) bool { return n != nil && *n > 0 }
 
 // orMinusOne returns the figure that n points to, or -1 if it is unknown. An unknown figure is thus the smallest.
 func orMinusOne(n *int64) int64 {

@@ -134,14 +134,17 @@ func writeFigures(t *layout.Writer, d *allocation.Document) {
 		return
 	}
 	rows := layout.NewTable(layout.Left("across eligible brokers"), layout.Right("Kafka"), layout.Right("ballast"))
-	none := &allocation.Figures{}
+	none := &allocation.Figures{} // This supplies the row labels for an allocator that could not place the topic.
 	kafkaFacts := figureFacts(cmp.Or(d.Kafka, none))
 	ballastFacts := figureFacts(cmp.Or(d.Ballast, none))
 	cell := func(f *allocation.Figures, text string) string {
 		if f == nil { // This allocator could not place the topic.
 			return "-"
 		}
-		return cmp.Or(text, "0")
+		if text == "" { // The row is shown because the other column has a value.
+			return "0"
+		}
+		return text
 	}
 	for i := range kafkaFacts {
 		kafkaText, ballastText := kafkaFacts[i].Text, ballastFacts[i].Text

@@ -154,14 +154,14 @@ func (m measure) text(u state.Usage) string {
 	if v == nil {
 		return "unknown"
 	}
-	const roundsToZero, roundsToTen = 0.05, 9.95
 	mark := approximately(m.isTraffic && u.Approximate)
-	isLowRate := m.isTraffic && *v != 0 && *v < roundsToTen
-	switch {
-	case isLowRate && *v < roundsToZero:
-		return "<0.1"
-	case isLowRate:
-		return fmt.Sprintf("%s%.1f", mark, *v)
+	if m.isTraffic && *v != 0 {
+		switch {
+		case *v < 0.05: // It would be rounded to 0.0.
+			return "<0.1"
+		case *v < 9.95: // A higher rate is rounded to 10 or more.
+			return fmt.Sprintf("%s%.1f", mark, *v)
+		}
 	}
 	return fmt.Sprintf("%s%.0f", mark, *v)
 }
@@ -237,7 +237,7 @@ func brokerTable(list []plans.Broker) (t layout.Table) {
 }
 
 // transferColumns returns the columns for the bytes that brokers receive and send during copies. The column
-// with the highest value shows the bottleneck, so a narrow terminal never hides it.
+// with the highest value shows the bottleneck. So only the other column is Optional.
 func transferColumns(list []plans.Broker) (receives, sends layout.Column) {
 	var in, out int64
 	for i := range list {

@@ -58,25 +58,26 @@ func writeFinding(t *layout.Writer, colour layout.Style, prefix string, f check.
 	t.Blank()
 }
 
-// writeLeaderChanges writes the brokers that take over partitions, the busiest first.
+// writeLeaderChanges writes the brokers that take over partitions. Those that would lead the most come first.
 func writeLeaderChanges(t *layout.Writer, changes []check.LeaderChange) {
 	if len(changes) == 0 {
 		return
 	}
 	mostLeadersFirst := func(a, b check.LeaderChange) int { return cmp.Compare(b.After, a.After) }
-	busiest := slices.SortedStableFunc(slices.Values(changes), mostLeadersFirst)
-	n := t.ShownCount(len(busiest), layout.FoldItems)
+	sorted := slices.SortedStableFunc(slices.Values(changes), mostLeadersFirst)
+	shown := sorted[:t.ShownCount(len(sorted), layout.FoldItems)]
 	type row = check.LeaderChange
 	var rows layout.Table
-	layout.AddColumn(&rows, busiest[:n], layout.Right("broker"), func(b row) any { return int32(b.Broker) })
-	layout.AddColumn(&rows, busiest[:n], layout.Left("rack"), func(b row) any { return quoteIfNeeded(b.Rack) })
-	layout.AddColumn(&rows, busiest[:n], layout.Left("leaders"), func(b row) any { return arrowInt(b.Before, b.After) })
-	if slices.ContainsFunc(busiest, func(b row) bool { return valueOr(b.OutAfter, 0) >= idleTraffic }) {
-		layout.AddColumn(&rows, busiest[:n],
+	layout.AddColumn(&rows, shown, layout.Right("broker"), func(b row) any { return int32(b.Broker) })
+	layout.AddColumn(&rows, shown, layout.Left("rack"), func(b row) any { return quoteIfNeeded(b.Rack) })
+	layout.AddColumn(&rows, shown, layout.Left("leaders"), func(b row) any { return arrowInt(b.Before, b.After) })
+	// OutBefore and OutAfter are set either in all rows or in none.
+	if slices.ContainsFunc(sorted, func(b row) bool { return valueOr(b.OutAfter, 0) >= idleTraffic }) {
+		layout.AddColumn(&rows, shown,
 			layout.Left("sends"), func(b row) any { return arrow(perSecond(*b.OutBefore), perSecond(*b.OutAfter)) })
 	}
 	t.Line("These brokers would take over as leaders:")
 	t.Table("  ", rows)
-	t.Folded("  ", len(busiest)-n, "broker")
+	t.Folded("  ", len(sorted)-len(shown), "broker")
 	t.Blank()
 }

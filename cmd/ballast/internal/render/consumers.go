@@ -31,18 +31,12 @@ const (
 func Consumers(w io.Writer, d *consumers.Document, o layout.Options) error {
 	return layout.Write(w, o, func(t *layout.Writer) {
 		t.Line("Cluster %s", quoteIfNeeded(cmp.Or(d.ClusterName, d.ClusterID)))
-		writeResized(t, d)
+		writePlanEffect(t, d)
 		for _, n := range findings.Unread(d.Unread) {
 			writeNotice(t, n)
 		}
 		if len(d.Groups) == 0 {
-			// If the plan resizes no topic, writeResized has already said why no group is listed.
-			hasPlan, resizesTopics := d.Plan != "", len(d.Topics) > 0
-			if !hasPlan {
-				t.Line("No consumer groups found that ballast has permission to see.")
-			} else if resizesTopics {
-				t.Line("The plan affects none of the consumer groups that ballast has permission to see.")
-			}
+			writeWhyNoGroups(t, d)
 		}
 		for i := range d.Groups {
 			t.Blank()
@@ -63,8 +57,20 @@ func ConsumersMarkdown(w io.Writer, d *consumers.Document) error {
 	return err
 }
 
-// writeResized writes the topics whose number of partitions the plan changes.
-func writeResized(t *layout.Writer, d *consumers.Document) {
+// writeWhyNoGroups explains an empty list of groups.
+func writeWhyNoGroups(t *layout.Writer, d *consumers.Document) {
+	switch {
+	case d.Plan == "":
+		t.Line("No consumer groups found that ballast has permission to see.")
+	case len(d.Topics) == 0:
+		// writePlanEffect has already said that the plan adds or deletes no partitions.
+	default:
+		t.Line("The plan affects none of the consumer groups that ballast has permission to see.")
+	}
+}
+
+// writePlanEffect writes the topics whose number of partitions the plan changes, or says that there is no plan.
+func writePlanEffect(t *layout.Writer, d *consumers.Document) {
 	switch {
 	case d.Plan == "":
 		t.Line("There is no plan, so this report predicts the next rebalance for the topics as they are now.")
@@ -215,13 +221,13 @@ func memberNames(g *consumers.Group, full bool) map[string]string {
 	return names
 }
 
-// uuidEnd matches the part of a trailing UUID that follows its first 8 digits.
+// uuidEnd matches the part of a trailing UUID that follows its first 8 hex digits.
 var uuidEnd = regexp.MustCompile(`(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}$`)
 
 // partitionRanges describes a sorted list of partitions compactly, such as "orders 0-2,5; audit 1".
 func partitionRanges(t *layout.Writer, list []state.TopicPartition) string {
 	isNext := func(a, b state.TopicPartition) bool { return b.Topic == a.Topic && b.Partition == a.Partition+1 }
-	var parts []string
+	var parts []string // Each part starts with its separator, such as "orders 0-2", ",5" and "; audit 1".
 	previousTopic := ""
 	for i, run := range splitIntoRuns(list, isNext) {
 		first, last := run[0], run[len(run)-1]

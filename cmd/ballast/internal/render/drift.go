@@ -26,7 +26,8 @@ func Drift(w io.Writer, r *drift.Report, o layout.Options) error {
 			writeNotice(t, n)
 		}
 		// If many topics have the same temporary difference, Summarize merges them into one item.
-		transient := drift.Summarize(r.Transient, t.ShownCount(len(r.Transient), layout.FoldItems))
+		maxTopicsPerKind := t.ShownCount(len(r.Transient), layout.FoldItems)
+		transient := drift.Summarize(r.Transient, maxTopicsPerKind)
 		outages := lists.Filter(transient, drift.Item.IsOutage)
 		otherTransient := lists.Filter(transient, func(i drift.Item) bool { return !i.IsOutage() })
 		writeDifferences(t, "Outages (for their causes, run "+t.Mention(phrase.StatusCommand)+")", outages, layout.Red)
@@ -39,6 +40,7 @@ func Drift(w io.Writer, r *drift.Report, o layout.Options) error {
 		writeDifferences(t, "Temporary differences", otherTransient, layout.Dim)
 		writeDifferences(t, "Left unchanged", r.Exempt, layout.Dim)
 		writeUndeclared(t, r.Undeclared)
+		// The principals to keep get one section, and the others get another.
 		shouldBeKept := func(p drift.UndeclaredPrincipal) bool { return p.Vital }
 		for _, group := range lists.GroupBy(r.Principals, shouldBeKept) {
 			writeUndeclaredPrincipals(t, group)
@@ -205,7 +207,7 @@ func driftSummary(r *drift.Report) string {
 	switch {
 	case r.Drifted:
 		line = "Drift: " + phrase.Count(len(r.Durable), "difference")
-	case r.Failed():
+	case r.Failed(): // An error affects the whole report.
 		line = "Drift is unknown"
 	case r.Errored: // The errors are only in the files of some teams. The rest was compared.
 		line = "No drift found"

@@ -63,7 +63,7 @@ func (v *Events) Event(e event.Event) {
 		v.moveBar(e)
 		return
 	}
-	if !v.admit(e) {
+	if !v.claimLine(e) {
 		return
 	}
 	if !isProgress {
@@ -89,14 +89,14 @@ func (v *Events) Event(e event.Event) {
 		message, blockers = v.describeGates(e)
 	default:
 	}
-	v.line(e.At, eventColours[e.Kind], message)
+	v.line(e.At, importantKinds[e.Kind], message)
 	fmt.Fprint(v.w, blockers)
 	_ = layout.Write(v.w, v.Options, func(t *layout.Writer) { t.Remedies(detailIndent, e.Remedies...) })
 }
 
-// admit reports whether an event gets a line. It also records the event, because progress, throttles and routine
-// events get only a limited number of lines.
-func (v *Events) admit(e event.Event) bool {
+// claimLine counts an event against the limits on lines for progress, throttles and routine events. It returns true if
+// the event gets a line. It writes a notice when the routine events first exceed their limit.
+func (v *Events) claimLine(e event.Event) bool {
 	if e.Kind == event.Progressed {
 		if !v.isProgressDue(e) {
 			return false
@@ -155,10 +155,11 @@ const routineLines = 30
 
 // admitRoutine counts a routine event, and reports whether to write it.
 func (v *Events) admitRoutine(e event.Event) bool {
+	isSingleMove := e.Batch == nil
 	switch {
 	case v.JSON || v.Full:
 		return true
-	case v.Bar && e.Batch == nil: // The bar sums up single moves, so only whole batches get a line.
+	case v.Bar && isSingleMove: // The bar sums up single moves, so only whole batches get a line.
 		return false
 	}
 	v.routineCount++
@@ -174,8 +175,8 @@ const (
 	longWait    event.Kind = "waiting"
 )
 
-// eventColours has the colours of the important events. Only these events are shown with -quiet.
-var eventColours = map[event.Kind]layout.Style{
+// importantKinds are the kinds of events that get a line even with -quiet. Each has the colour of its line.
+var importantKinds = map[event.Kind]layout.Style{
 	event.Failed:         layout.Red,
 	event.Stopped:        layout.Red,
 	event.Done:           layout.Green,
@@ -192,8 +193,8 @@ var eventColours = map[event.Kind]layout.Style{
 }
 
 func isImportantEvent(e event.Event) bool {
-	_, hasColour := eventColours[e.Kind]
-	return hasColour
+	_, isImportant := importantKinds[e.Kind]
+	return isImportant
 }
 
 // describeGates returns the line that says that the run is waiting, and a text with the reasons. That text is "" if
@@ -345,7 +346,7 @@ func clampBarWidth(free int) int {
 	return max(narrowest, min(widest, free))
 }
 
-// moveBar updates the progress bar. The bar counts bytes if their total is known, and otherwise moves.
+// moveBar updates the progress bar. The bar counts bytes. If their total is unknown, it counts finished moves.
 func (v *Events) moveBar(e event.Event) {
 	p := e.Progress
 	done := int64(p.MovesDone)

@@ -21,9 +21,9 @@ func Explanation(w io.Writer, e *planner.Explanation, o layout.Options) error {
 		if len(reasons) > 0 {
 			why = "  (" + strings.Join(reasons, ", ") + ")"
 		}
-		t.Line("%s: %s -> %s%s",
-			partitionName(e.Topic, e.Partition), replicaList(t, e.Before, e.After, layout.Red),
-			replicaList(t, e.After, e.Before, layout.Green), why)
+		before := replicaList(t, e.Before, e.After, layout.Red)  // Removed brokers are red.
+		after := replicaList(t, e.After, e.Before, layout.Green) // Added brokers are green.
+		t.Line("%s: %s -> %s%s", partitionName(e.Topic, e.Partition), before, after, why)
 		t.Blank()
 		if e.Serves != "" {
 			t.Line("This change improves the balance of %s.", e.Serves.Words())

@@ -3,10 +3,12 @@ package render
 import (
 	"io"
 	"regexp"
+	"strings"
 	"time"
 
 	"ballast/apply/journal"
 	"ballast/cmd/ballast/internal/render/layout"
+	"ballast/internal/lists"
 	"ballast/internal/phrase"
 	"ballast/planner/plans"
 )
@@ -58,7 +60,8 @@ func writeRun(t *layout.Writer, r journal.Run) {
 	t.Wrapped("  from:    ", source)
 	if n := len(r.Plan.Addresses); n > 0 {
 		shown := r.Plan.Addresses[:t.ShownCount(n, layout.FoldNames)]
-		t.Wrapped("  changes: ", phrase.Fold(shown, len(shown), func(a plans.Address) string { return string(a) }))
+		names := lists.Map(shown, func(a plans.Address) string { return string(a) })
+		t.Wrapped("  changes: ", strings.Join(names, ", "))
 		// The journal cuts off a long list of addresses. AddressCount is their full number.
 		if rest := r.Plan.AddressCount - len(shown); rest > 0 {
 			t.Line("           … %s", more(rest, "address"))

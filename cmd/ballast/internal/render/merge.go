@@ -66,13 +66,15 @@ type changeLine struct {
 	text string
 	// keys are the changes that the line stands for.
 	keys []plans.KeyChange
-	// isCut is true if the text was shortened.
+	// isCut is true if the text was shortened, or if characters in it were escaped.
 	isCut bool
 }
 
 // keyLines returns a line for each setting that a pull request changes. Each line begins with "+", "-", "~"
-// or "!". Without -full, a long list ends at the first low-risk change (see isLowRisk) past the limit, with a count of
-// the rest. The risky changes must therefore come first in keys, so that they are all shown.
+// or "!".
+//
+// Without -full, a count replaces the end of a long list. The cut is made only at a low-risk change (see isLowRisk).
+// So the risky changes must come first in keys, as in plans.Review.Keys.
 func keyLines(o layout.Options, keys []plans.KeyChange) []changeLine {
 	var lines []changeLine
 	remaining := len(keys)
@@ -87,12 +89,8 @@ func keyLines(o layout.Options, keys []plans.KeyChange) []changeLine {
 		if len(alike) > 1 {
 			line += "; the same for " + phrase.NounAndList("topic", "%q", lists.Map(alike[1:], topicOfKey))
 		}
-		// If records can be lost, the line's sign becomes "-". A consent, such as max_bytes, deletes nothing by
-		// itself, but allows another change to do so.
-		if k.Loss != "" && k.Field == plans.FieldConsent {
-			line = "-" + line[1:] + "; lets a pending change delete " + k.Loss
-		} else if k.Loss != "" {
-			line = "-" + line[1:] + "; deletes " + k.Loss
+		if k.Loss != "" {
+			line = withLoss(line, &k)
 		}
 		text := shorten(phrase.OneLine(line), maxDiffLine)
 		lines = append(lines, changeLine{text: text, keys: alike, isCut: text != line})
@@ -102,6 +100,15 @@ func keyLines(o layout.Options, keys []plans.KeyChange) []changeLine {
 		}
 	}
 	return lines
+}
+
+// withLoss changes the sign of a line to "-", and appends which records the change deletes.
+func withLoss(line string, k *plans.KeyChange) string {
+	withoutSign := line[1:]
+	if k.Field == plans.FieldConsent { // An attribute such as max_bytes only permits another change to delete records.
+		return "-" + withoutSign + "; lets a pending change delete " + k.Loss
+	}
+	return "-" + withoutSign + "; deletes " + k.Loss
 }
 
 // isLowRisk reports whether a change has a low risk: it revokes nothing, deletes nothing and has no conflict.
@@ -171,9 +178,11 @@ func keyLine(k *plans.KeyChange) string {
 // block, because the diff of changed blocks already shows them.
 func shownKeys(p *plans.Plan) []plans.KeyChange {
 	return slices.DeleteFunc(slices.Clone(p.ReviewedKeys()), func(k plans.KeyChange) bool {
-		// Before equals After if the balance only runs again. The diff does not show that, so the key stays.
-		editsBalanceBlock := k.Key == plans.BalanceKey && k.Before != k.After
-		return k.Key == plans.ThrottleKey || editsBalanceBlock
+		if k.Key == plans.BalanceKey {
+			isEdited := k.Before != k.After // An unedited balance block is a key if the balance runs again.
+			return isEdited
+		}
+		return k.Key == plans.ThrottleKey
 	})
 }
 

@@ -47,7 +47,7 @@ func rankWithinLabel(d diag.Diagnostic) int {
 	switch {
 	case d.Code == plans.RepairIncomplete:
 		return incompleteRepair
-	case d.Effect != "":
+	case d.Effect != "": // Only a notice that describes the change of a topic has an Effect.
 		return describesChange
 	}
 	return other
@@ -83,8 +83,9 @@ func noticeLabel(d diag.Diagnostic) string {
 // MergeSimilar returns one diagnostic for each group of similar ones. Its detail names the other topics.
 func MergeSimilar(all []diag.Diagnostic) []diag.Diagnostic {
 	return lists.Map(diag.Group(all), func(g diag.Similar) diag.Diagnostic {
-		g.Detail = strings.TrimSpace(g.Detail + "\n" + othersSentence(g))
-		return g.Diagnostic
+		merged := g.Diagnostic
+		merged.Detail = strings.TrimSpace(g.Detail + "\n" + othersSentence(g))
+		return merged
 	})
 }
 
@@ -114,7 +115,8 @@ func writeNotice(t *layout.Writer, d diag.Diagnostic) {
 		colour = layout.Red
 	}
 	label := t.Paint(colour, noticeLabel(d)+": ")
-	t.Painted(layout.Plain, label, "  ", d.Summary+sourceSuffix(d.File, d.Line)+codeSuffix(d))
+	headline := d.Summary + sourceSuffix(d.File, d.Line) + codeSuffix(d)
+	t.Painted(layout.Plain, label, "  ", headline)
 	if d.Detail != "" {
 		t.Wrapped("  ", d.Detail)
 	}
@@ -123,6 +125,7 @@ func writeNotice(t *layout.Writer, d diag.Diagnostic) {
 }
 
 // codeSuffix returns the codes of a warning as " [CODE]". `ballast help` and ignore_warning blocks accept them.
+// It returns "" for an error.
 func codeSuffix(d diag.Diagnostic) string {
 	if d.Code == "" || d.Severity == diag.SeverityError {
 		return ""
@@ -152,7 +155,8 @@ func writeBriefNotices(t *layout.Writer, list []diag.Diagnostic) {
 		if len(g.Others) > 0 {
 			line += fmt.Sprintf("; %d more like it", len(g.Others))
 		}
-		t.Painted(layout.Plain, t.Paint(layout.Yellow, "Warning: "), "  ", line+codeSuffix(g.Diagnostic))
+		label := t.Paint(layout.Yellow, "Warning: ")
+		t.Painted(layout.Plain, label, "  ", line+codeSuffix(g.Diagnostic))
 	}
 	if len(list) > 0 {
 		t.Line("  %s", t.Paint(layout.Dim, "Use -full for details on each warning."))

@@ -53,7 +53,7 @@ type page struct {
 	Notices     []diag.Diagnostic
 	// Access has the changed ACLs.
 	Access layout.Table
-	// Brokers is the table of brokers. If it has no rows, the page has no picture.
+	// Brokers is the table of brokers. If it has no rows, the page also omits the drawing of the brokers.
 	Brokers layout.Table
 	Tables  []layout.TitledTable
 
@@ -214,7 +214,8 @@ func (d *pageData) addAssignment(a plans.Assignment) {
 	removed := state.Without(a.Before, a.After)
 	replaces := d.replacements(added, removed)
 	for _, to := range added {
-		load := figures{replicasAt: 1}
+		var load figures
+		load[replicasAt] = 1
 		if a.Bytes != nil {
 			load[bytesAt] = *a.Bytes / int64(len(added)) // a.Bytes is the total of all copies.
 		}
@@ -226,7 +227,9 @@ func (d *pageData) addAssignment(a plans.Assignment) {
 	}
 	preferredBefore, preferredAfter := a.Before[0], a.After[0]
 	if preferredBefore != preferredAfter {
-		d.addFlow(flow{From: preferredBefore, To: preferredAfter}, figures{leadersAt: 1})
+		var load figures
+		load[leadersAt] = 1
+		d.addFlow(flow{From: preferredBefore, To: preferredAfter}, load)
 	}
 }
 

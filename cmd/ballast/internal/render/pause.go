@@ -48,7 +48,7 @@ func UnpauseResult(w io.Writer, r apply.UnpauseResult, o layout.Options) error {
 			t.Line("No pause is in effect.")
 			return
 		}
-		t.Line("The pause has ended. Copies were %s.", r.Lifted.String())
+		t.Line("The pause has ended. Copies were %s.", r.Lifted.String()) // "Copies were paused by …"
 		if r.Next != nil {
 			t.Line("Nothing starts or speeds up until the next run.")
 			t.Remedies("", diag.Remedy{Purpose: "To continue", Command: r.Next, Continues: true})
@@ -56,6 +56,7 @@ func UnpauseResult(w io.Writer, r apply.UnpauseResult, o layout.Options) error {
 	})
 }
 
+// pauseWords returns a sentence such as "Copies and balancing are paused by root until 2026-01-01T04:00:00Z."
 func pauseWords(p *journal.Pause) string { return "Copies and balancing are " + p.String() + "." }
 
 // writePause writes who has paused, why and until when. It writes nothing if p is nil.

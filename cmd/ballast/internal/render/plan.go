@@ -57,15 +57,15 @@ func sizeSuffix(bytes int64) string {
 	return " (" + phrase.Bytes(bytes) + ")"
 }
 
-// largestTopics is how many of the topics that copy most are shown on their own, instead of in a group.
-const largestTopics = 5
+// largestTopicCount is how many of the topics that copy most are shown on their own, instead of in a group.
+const largestTopicCount = 5
 
 // groupChanges groups similar changes, but gives each of the first few topics that copy data a group of its own.
 // The list must come from sortedChanges, which puts large copies before small ones.
 func groupChanges(sorted []plans.Change) [][]plans.Change {
-	shownAlone := 0
+	shownAlone := 0 // GroupBy asks for the key of each change once, in order.
 	return lists.GroupBy(sorted, func(c plans.Change) string {
-		if shownAlone < largestTopics && copiedBytes(c.Assignments) > 0 {
+		if shownAlone < largestTopicCount && copiedBytes(c.Assignments) > 0 {
 			shownAlone++
 			return strconv.Itoa(shownAlone) // No other change gets this key, so the group has only this topic.
 		}
@@ -159,7 +159,8 @@ func namesWithSizes(alike []plans.Change, mark func(name string) string) []strin
 	for i, c := range alike {
 		names[i] = c.Topic
 	}
-	if len(alike) == 1 || copiedBytes(alike[0].Assignments) == 0 {
+	firstCopiesData := copiedBytes(alike[0].Assignments) > 0 // sortedChanges puts large copies first.
+	if len(alike) == 1 || !firstCopiesData {
 		names = collapseSequences(names)
 		for i := range names {
 			names[i] = mark(names[i])
@@ -191,7 +192,7 @@ func changeWords(alike ...plans.Change) string {
 		// Copies usually replace replicas, so the removals are not counted separately.
 		n.ReplicasRemoved = 0
 	}
-	// Keep partitions and configs out of workWords, because valueWords already describes them.
+	// valueWords already describes the partitions and configs. A count of 0 makes workWords skip them.
 	n.PartitionsAdded = 0
 	n.ConfigsChanged = 0
 	moves := workWords(n, sizeSuffix(n.BytesToCopy))

@@ -24,9 +24,9 @@ type accessList struct {
 	acls  []state.ACL
 }
 
-// accessLists splits the ACL changes of a plan into those that reduce access and those that widen it. A new
-// DENY counts as a revocation, and removing a DENY counts as a grant.
-func accessLists(p *plans.Plan) (revocations, grants []accessList) {
+// accessLists splits the ACL changes of a plan into those that reduce access and those that widen it. Adding a
+// DENY rule reduces access, and removing a DENY rule widens it.
+func accessLists(p *plans.Plan) (reducing, widening []accessList) {
 	for _, c := range p.Access {
 		add := func(to *[]accessList, verb string, acls []state.ACL) {
 			if len(acls) > 0 {
@@ -36,12 +36,12 @@ func accessLists(p *plans.Plan) (revocations, grants []accessList) {
 		}
 		lost, removedDenials := plans.SplitDenials(c.Revocations)
 		granted, addedDenials := plans.SplitDenials(c.Grants)
-		add(&revocations, "will lose these ACLs", lost)
-		add(&revocations, "will be restricted by these rules", addedDenials)
-		add(&grants, "will get these ACLs", granted)
-		add(&grants, "will get wider access, because the plan removes these rules", removedDenials)
+		add(&reducing, "will lose these ACLs", lost)
+		add(&reducing, "will be restricted by these rules", addedDenials)
+		add(&widening, "will get these ACLs", granted)
+		add(&widening, "will get wider access, because the plan removes these rules", removedDenials)
 	}
-	return revocations, grants
+	return reducing, widening
 }
 
 // accessWork counts the changed ACLs for a summary: "revokes 2 ACLs".
@@ -54,23 +54,22 @@ func accessWork(p *plans.Plan) []string {
 }
 
 func revokesAccess(p *plans.Plan) bool {
-	revocations, _ := accessLists(p)
-	return len(revocations) > 0
+	reducing, _ := accessLists(p)
+	return len(reducing) > 0
 }
 
 func writeRevocations(t *layout.Writer, p *plans.Plan) {
-	if revocations, _ := accessLists(p); len(revocations) > 0 {
+	if reducing, _ := accessLists(p); len(reducing) > 0 {
 		t.Line("%s", t.Paint(layout.BoldRed, "This plan revokes access:"))
 		t.Blank()
-		writeAccess(t, revocations, t.Paint(layout.Red, "-"))
+		writeAccess(t, reducing, t.Paint(layout.Red, "-"))
 	}
 }
 
-// withoutListed keeps a pull request comment from repeating ACLs. shown has the ACLs that the comment already has
-// under "This merge changes". An accessList is dropped if all of its ACLs are in shown.
-// Lists of DENY rules are always kept, so that the comment spells out their effect on access.
-func withoutListed(all []accessList, shown map[plans.Key]bool) []accessList {
-	needsLine := func(acl state.ACL) bool { return acl.Deny || !shown[plans.ACLKey(acl)] }
+// withoutListed keeps a pull request comment from repeating the ACLs that are listed under "This merge changes".
+// It keeps an accessList that has an unlisted ACL. It also keeps DENY rules, to spell out their effect on access.
+func withoutListed(all []accessList, listed map[plans.Key]bool) []accessList {
+	needsLine := func(acl state.ACL) bool { return acl.Deny || !listed[plans.ACLKey(acl)] }
 	return lists.Filter(all, func(list accessList) bool { return slices.ContainsFunc(list.acls, needsLine) })
 }
 

@@ -104,9 +104,10 @@ func gateWords(gates []string, a config.Apply) string {
 	return strings.Join(lists.Map(gates, func(g string) string { return words[g] }), ", ")
 }
 
-// handoverWords returns a suffix that counts the handovers, or "". In a handover, a leader with too much to send
-// passes the leadership to another replica, which then sends the copy. The suffix follows a count of leaders, as in
-// "5 leaders move. 2 leave before their copies, so that more brokers send".
+// handoverWords returns a suffix for the count of leader moves. It says how many of them are handovers, or is "".
+//
+// A new replica copies its data from the leader. If the leader's broker has too much to send, another replica
+// becomes the leader before the copy starts. That change of leader is a handover.
 func handoverWords(p *plans.Plan) string {
 	var handovers, leadersMovedTwice int
 	for _, c := range p.Changes {
@@ -194,7 +195,7 @@ func takeoverWords(p *plans.Plan) string {
 		sentences = append(sentences, sentence)
 	}
 	for _, b := range p.Brokers {
-		// If the plan sets the cordon itself, there is no existing cordon to take over.
+		// Mention the lift only for a cordon that the broker already has and keeps.
 		planChangesCordon := b.Cordons != nil
 		if b.LiftsCordon && !planChangesCordon {
 			sentence := fmt.Sprintf("Apply lifts the cordon of broker %d while leaders move, and then restores it", b.ID)
@@ -232,7 +233,7 @@ func countSubjects(alike []plans.Step) string {
 	}
 	kind := alike[0].Kind
 	noun, _ := subjectOf(alike[0])
-	hasNoLabel := names[""]
+	hasNoLabel := names[""] // subjectOf returns the name "" for a block without a label.
 	switch {
 	case kind == plans.Reassign, kind == plans.ElectLeaders, kind == plans.Demote:
 		return phrase.Count(moves, "partition")

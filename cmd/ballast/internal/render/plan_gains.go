@@ -113,11 +113,11 @@ func newQuantity(brokers []plans.Broker, minRise float64, of func(plans.Load) in
 // weight scores how much a broker gains, or returns 0 if the rise is not notable. Each 25 % (notableShare) of growth
 // counts as 1. For example, a broker of average size that grows from 100 to 150 GB has the weight 2.
 func (q quantity) weight(b plans.Broker) float64 {
-	before := float64(q.of(b.Before))
-	rise := float64(q.of(b.After)) - before
-	isKnown := before >= 0
+	before, after := float64(q.of(b.Before)), float64(q.of(b.After))
+	rise := after - before
+	isUnknown := before <= unknownAmount || after <= unknownAmount
 	isNotable := rise >= q.minRise && rise >= notableShare*before
-	if !isKnown || !isNotable {
+	if isUnknown || !isNotable {
 		return 0
 	}
 	// A broker that had little is measured against the mean instead. Otherwise an empty broker would rise by a huge

@@ -48,8 +48,8 @@ func Markdown(w io.Writer, p *plans.Plan, now time.Time) error {
 	b.line("### %s: %s\n", truncateMessage(cmp.Or(p.Cluster.Name, p.Cluster.ID, "ballast")), truncateMessage(planTitle(p)))
 	b.reviewedBlocks(p)
 
-	// The list "This merge changes" comes first. The sections after it add what the list does not cover.
-	listed := b.reviewedKeys(p)
+	// List the settings that the pull request changes. The sections below add only what this list does not cover.
+	listed := b.writeReviewedKeys(p)
 	revocations, grants := accessLists(p)
 	revocations = withoutListed(revocations, listed.revocations)
 	grants = withoutListed(grants, listed.grants)
@@ -65,8 +65,9 @@ func Markdown(w io.Writer, p *plans.Plan, now time.Time) error {
 		b.line("**Brokers:** %s\n", layout.Raw(strings.ReplaceAll(words, "~", `\~`)))
 	}
 	b.notices(diag.Group(allNotices(p)))
-	withWork := p.Review == nil // For a pull request, "This merge changes" already counts the copies and other work.
-	b.line("%s.\n", truncateMessage(summary(p, withWork)))
+	// For a pull request, the list of changed settings already counts the replica copies and other work on topics.
+	summaryCountsWork := p.Review == nil
+	b.line("%s.\n", truncateMessage(summary(p, summaryCountsWork)))
 	if words := outsideWords(p, layout.Options{}); words != "" {
 		b.line("%s\n", words)
 	}
@@ -100,17 +101,18 @@ func (b *markdown) details(p *plans.Plan, grants []accessList, maxBytes int) err
 
 // originLine identifies the program, the plan, the files and the cluster, as far as they could be read.
 func originLine(p *plans.Plan) string {
-	format, args := "%s", []any{p.Tool}
+	escaped := func(format string, args ...any) string {
+		return layout.FormatEscaped(layout.EscapeMarkdown, format, args)
+	}
+	text := escaped("%s", p.Tool)
 	if p.Config.Digest != "" {
-		format += ", plan %s, configuration %s of %s"
 		files := truncateMessage(layout.Options{}.List(p.Config.Files))
-		args = append(args, layout.Code(p.Digest), layout.Code(p.Config.Digest), files)
+		text += escaped(", plan %s, configuration %s of %s", layout.Code(p.Digest), layout.Code(p.Config.Digest), files)
 	}
 	if p.Cluster.TakenAt != "" {
-		format += ", cluster %s as of %s"
-		args = append(args, truncateMessage(p.Cluster.ID), timestamp(p.Cluster.TakenAt))
+		text += escaped(", cluster %s as of %s", truncateMessage(p.Cluster.ID), timestamp(p.Cluster.TakenAt))
 	}
-	return layout.FormatEscaped(layout.EscapeMarkdown, "<sub>"+format+"</sub>\n", args)
+	return "<sub>" + text + "</sub>\n"
 }
 
 // markdown builds the text of a pull request comment.

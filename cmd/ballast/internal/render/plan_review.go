@@ -191,7 +191,7 @@ func causeWords(p *plans.Plan) []string {
 	var ungrouped []string // These describe blocks that exist only once, so there is nothing to count.
 	var causes []cause
 	for _, address := range slices.Sorted(maps.Keys(work)) {
-		noun, name, _ := strings.Cut(string(address), ".")
+		noun, name, _ := strings.Cut(string(address), ".") // For example, "broker.4" gives "broker" and "4".
 		grantee, isAccess := address.Grantee()
 		topicChange := work[address].Change
 		switch {
@@ -235,8 +235,8 @@ func groupCauses(causes []cause, changedTopics int) (groups []string) {
 		if len(alike) == 1 {
 			objects = first.noun + " " + shorten(first.name, 40)
 		} else if changesTopics && len(alike) < changedTopics {
-			// The summary also counts topics that change for other causes, such as a drain. A lower count here would
-			// seem to contradict the summary.
+			// Leave out the count. If 2 topics are edited and a drain moves 5 others, the plan's summary counts 7
+			// changed topics. "change 2 topics" would seem to contradict the summary.
 			objects = "topics such as " + shorten(first.name, 40)
 		}
 		groups = append(groups, first.verb+" "+objects)

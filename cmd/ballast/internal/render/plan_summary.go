@@ -28,13 +28,14 @@ func heading(p *plans.Plan) string {
 	return strings.ToUpper(words[:1]) + words[1:]
 }
 
-// includingWork makes summary and totals also count the copies, leader moves and other work on topics.
+// includingWork is a readable name for passing true as the argument withWork of summary and totals.
 const includingWork = true
 
 // summary returns the last line of a plan: its changes, and how many errors it has. withWork adds the copies and
 // other work on topics, for a view that does not show them elsewhere.
 func summary(p *plans.Plan, withWork bool) string {
 	comparesOnlyAPart := p.Scope.Limited || p.Review != nil
+	noClusterWasRead := p.Cluster.TakenAt == ""
 	editedKeys := shownKeys(p) // These are the settings that a pull request changes in the files.
 	mergeDeletesData := slices.ContainsFunc(p.ReviewedKeys(), func(k plans.KeyChange) bool { return k.Loss != "" })
 	var line string
@@ -48,7 +49,7 @@ func summary(p *plans.Plan, withWork bool) string {
 		line = "Plan: no lost replica can be repaired now. Read the warning about disk space."
 	case mergeDeletesData:
 		line = "Plan: " + keyWords(editedKeys) + ". The merge can delete data."
-	case len(editedKeys) > 0 && p.Cluster.TakenAt == "": // No cluster was read.
+	case len(editedKeys) > 0 && noClusterWasRead:
 		line = "Plan: " + keyWords(editedKeys) + "."
 	case len(editedKeys) > 0:
 		line = "Plan: no changes to the cluster, which already matched when it was read. " +
@@ -82,8 +83,8 @@ func summary(p *plans.Plan, withWork bool) string {
 func refusalSuffix(p *plans.Plan) string {
 	switch {
 	case !p.CanApply():
-		errors := len(lists.Filter(notices(p), diag.IsError))
-		return " " + phrase.Count(errors, "error") + ": this plan cannot be applied."
+		errorCount := len(lists.Filter(notices(p), diag.IsError))
+		return " " + phrase.Count(errorCount, "error") + ": this plan cannot be applied."
 	case len(plans.ChangesWithoutConsent(p))+len(plans.ValueChangesWithoutConsent(p)) > 0:
 		return " Without allow_data_loss, apply will refuse."
 	case p.Errored: // The plan can be applied, so its errors concern only a part of it.
@@ -148,11 +149,11 @@ func countTopicsLosingData(p *plans.Plan) int {
 	return len(losing)
 }
 
-// workWords describes the work on existing topics. The argument size follows the number of copies, as in
-// "copies 3 replicas (2 GB)". It can be "".
-func workWords(s plans.Summary, size string) []string {
+// workWords describes the work on existing topics. With the copySuffix " (2 GB)", the copies read
+// "copies 3 replicas (2 GB)". The suffix can be "".
+func workWords(s plans.Summary, copySuffix string) []string {
 	return NonEmpty(
-		CountIfAny("copies %s"+size, s.ReplicasAdded, "replica"),
+		CountIfAny("copies %s"+copySuffix, s.ReplicasAdded, "replica"),
 		CountIfAny("removes %s", s.ReplicasRemoved, "replica"),
 		CountIfAny("adds %s", s.PartitionsAdded, "partition"),
 		CountIfAny("moves %s", s.LeadersMoved, "leader"),

@@ -32,7 +32,7 @@ func textWithGrants(w io.Writer, p *plans.Plan, grants []accessList, o layout.Op
 		}
 		changes = sortedChanges(changes)
 		destructive := lists.Filter(changes, deletesData)
-		harmless := changes[len(destructive):] // sortedChanges has put the changes that delete data first.
+		harmless := lists.Filter(changes, func(c plans.Change) bool { return !deletesData(c) })
 		if !o.Quiet && !p.Empty() {
 			t.Line("Plan for cluster %s as of %s", clusterWords(p.Cluster), timestamp(p.Cluster.TakenAt))
 			t.Blank()
@@ -45,15 +45,15 @@ func textWithGrants(w io.Writer, p *plans.Plan, grants []accessList, o layout.Op
 		byTopic := noticesByTopic(p)
 		for _, c := range destructive {
 			const showsTotal = false
-			writeChange(t, c, lists.Filter(byTopic[c.Topic], isLossOfChange), showsTotal)
+			writeChange(t, c, lists.Filter(byTopic[c.Topic], describesDeletedRecords), showsTotal)
 		}
 		writeValues(t, p, destructiveValues)
 		if !o.Quiet {
 			writeAccess(t, grants, t.Paint(layout.Green, "+"))
 			writeValues(t, p, harmlessValues)
 			writeChanges(t, harmless)
-			// This line ends the list of changes, if there is one. With -full, the list already has the reordered topics.
-			if n := onlyReorderedTopics(p); n > 0 && len(changes) > 0 && !o.Full {
+			listIsShortened := len(changes) > 0 && !o.Full
+			if n := onlyReorderedTopics(p); n > 0 && listIsShortened {
 				t.Line("  … %s with only a new order of followers", more(n, "topic"))
 				t.Blank()
 			}
@@ -75,8 +75,10 @@ func textWithGrants(w io.Writer, p *plans.Plan, grants []accessList, o layout.Op
 	})
 }
 
-// isLossOfChange reports whether a notice says which records the change of a topic deletes.
-func isLossOfChange(d diag.Diagnostic) bool { return severityClass(d) == "loss" && d.Effect != "" }
+// describesDeletedRecords reports whether a notice says which records the change of a topic deletes.
+func describesDeletedRecords(d diag.Diagnostic) bool {
+	return severityClass(d) == "loss" && d.Effect != ""
+}
 
 // writePlanNotices writes the errors and warnings. A loss of data is shown with its change instead.
 func writePlanNotices(t *layout.Writer, p *plans.Plan) {
@@ -86,7 +88,7 @@ func writePlanNotices(t *layout.Writer, p *plans.Plan) {
 	}
 	for _, d := range list {
 		printedByCaller := t.ErrorsElsewhere && d.Severity == diag.SeverityError
-		if !isLossOfChange(d) && !printedByCaller {
+		if !describesDeletedRecords(d) && !printedByCaller {
 			writeNotice(t, d)
 		}
 	}
@@ -95,8 +97,9 @@ func writePlanNotices(t *layout.Writer, p *plans.Plan) {
 // writeChanges writes changes in detail up to a limit, and the rest as one entry for each group of similar
 // changes. New topics are shown in detail only with -full, because they put nothing at risk.
 //
-// A large plan shows in detail only the topics that copy most, and a few examples of each kind of change. The list
-// must be in the order of sortedChanges, which puts the largest copies first.
+// The list must be in the order of sortedChanges. A large plan shows an update in detail in two cases:
+//   - The update is one of the first of its kind, and the limit on all shown topics is not reached.
+//   - The update is one of those that copy most.
 func writeChanges(t *layout.Writer, list []plans.Change) {
 	var rest []plans.Change
 	seenOfKind := map[string]int{} // This counts the changes so far by their similarityKey.
@@ -106,10 +109,10 @@ func writeChanges(t *layout.Writer, list []plans.Change) {
 		kind := similarityKey(c)
 		seenOfKind[kind]++
 		isExample := seenOfKind[kind] <= layout.FoldSimilar && shown < layout.FoldTopics
-		isAmongFirstShown := shown < largestTopics
-		isAmongLargestCopies := isAmongFirstShown && copiedBytes(c.Assignments) > 0
-		hasRoom := !isLargePlan || isExample || isAmongLargestCopies
-		if t.Full || (c.Action == plans.Update && hasRoom) {
+		// The largest copies come first in the list.
+		copiesMost := copiedBytes(c.Assignments) > 0 && shown < largestTopicCount
+		deservesDetail := !isLargePlan || isExample || copiesMost
+		if t.Full || (c.Action == plans.Update && deservesDetail) {
 			shown++
 			writeChange(t, c, nil, isLargePlan)
 		} else {
@@ -239,7 +242,8 @@ func writeInFlight(t *layout.Writer, moves []plans.InFlight) {
 	n := t.ShownCount(len(moves), layout.FoldItems)
 	for _, m := range moves[:n] {
 		line := partitionName(m.Topic, m.Partition) + ": " + moveChange(m.Adding, m.Removing)
-		if knowsOwnMoves := !m.StarterUnknown; knowsOwnMoves {
+		if !m.StarterUnknown {
+			const knowsOwnMoves = true
 			line += " (" + StartedBy(m.Ours, knowsOwnMoves) + ")"
 		}
 		t.Line("  %s", line)

@@ -48,6 +48,7 @@ const (
 
 // writeValues writes either the changes of values that delete records, or the other ones.
 func writeValues(t *layout.Writer, p *plans.Plan, destructive bool) {
+	const valueIndent, effectIndent = "      ", "        "
 	list := lists.Filter(p.Values, func(c plans.ValueChange) bool { return c.LosesData() == destructive })
 	n := t.ShownCount(len(list), layout.FoldTopics)
 	for i := range list[:n] {
@@ -59,17 +60,18 @@ func writeValues(t *layout.Writer, p *plans.Plan, destructive bool) {
 			v := &c.Values[j]
 			t.Line("      %s: %s", v.Name, valueEditWords(c, v))
 			if v.InEffect != "" {
-				t.Wrapped("        ", inEffectWords(v.InEffect))
+				t.Wrapped(effectIndent, inEffectWords(v.InEffect))
 			}
 			if len(v.Losses) > 0 {
-				t.Painted(layout.BoldRed, "        ", "        ", "Deletes "+v.LossWords()+". This cannot be undone.")
+				t.Painted(layout.BoldRed, effectIndent, effectIndent, "Deletes "+v.LossWords()+". This cannot be undone.")
 			}
 			if len(v.Topics) > 0 {
-				t.Wrapped("        ", "inherited by "+phrase.Count(len(v.Topics), "topic")+": "+t.List(v.Topics))
+				t.Wrapped(effectIndent, "inherited by "+phrase.Count(len(v.Topics), "topic")+": "+t.List(v.Topics))
 			}
 		}
 		if destructive && !c.AllowDataLoss {
-			t.Painted(layout.BoldRed, "      ", "      ", "To allow this, add this line to the block: "+c.NeededConsent().Line())
+			advice := "To allow this, add this line to the block: " + c.NeededConsent().Line()
+			t.Painted(layout.BoldRed, valueIndent, valueIndent, advice)
 		}
 		t.Blank()
 	}
@@ -79,8 +81,8 @@ func writeValues(t *layout.Writer, p *plans.Plan, destructive bool) {
 	}
 }
 
-// values writes the first few changed values. The details at the end of the pull request comment show more of
-// them.
+// values writes the changed values of the first few blocks. The details at the end of the pull request comment
+// show more blocks.
 func (b *markdown) values(p *plans.Plan) {
 	for i := range p.Values {
 		c := &p.Values[i]
@@ -107,9 +109,11 @@ func valueTable(p *plans.Plan) []layout.TitledTable {
 	}
 	rows := layout.NewTable(layout.Left("block"), layout.Left("key"), layout.Left("change"), layout.Left("effect"))
 	for e := range p.Edits() {
-		if block, value := e.Values, e.Value; block != nil {
-			rows.Add(block.Entity.Words(), e.Item, valueEditWords(block, value), valueEffectWords(value))
+		change := e.Values
+		if change == nil {
+			continue // The edit is not about a plain value.
 		}
+		rows.Add(change.Entity.Words(), e.Item, valueEditWords(change, e.Value), valueEffectWords(e.Value))
 	}
 	return []layout.TitledTable{{Title: "Values", Table: rows}}
 }

@@ -27,21 +27,21 @@ import (
 // that continue, and the commands to run next.
 func Result(w io.Writer, r apply.Result, o layout.Options) error {
 	return layout.Write(w, o, func(t *layout.Writer) {
-		done := countWords(r.Counts)
+		workSummary := countWords(r.Counts)
 		foundChangesInPlace := r.Already != plans.Summary{}
 		// Some runs change nothing themselves, and only wait for the moves that an earlier run has started.
 		onlyAwaitedMoves := r.Moves.Done > 0 && len(r.Applied) == 0 && !foundChangesInPlace
-		// A run that has carried out all steps (r.Finished) is still incomplete if some declared changes are missing.
-		isIncomplete := r.Exit != apply.ExitDone
+		isIncomplete := r.Exit != apply.ExitDone // The cluster still lacks some of the requested changes.
+		hasStepsLeft := !r.Finished
 		switch {
-		case isIncomplete && !r.Finished:
+		case isIncomplete && hasStepsLeft:
 			writeStopped(t, r)
-		case isIncomplete && done != "":
-			t.Paragraph(layout.Yellow, "Incomplete after "+runTime(r)+": "+done+".")
+		case isIncomplete && workSummary != "":
+			t.Paragraph(layout.Yellow, "Incomplete after "+runTime(r)+": "+workSummary+".")
 		case isIncomplete:
 			t.Paragraph(layout.Yellow, "Incomplete: this run can change nothing more.")
-		case done != "":
-			t.Paragraph(layout.Green, "Done in "+runTime(r)+": "+done+".")
+		case workSummary != "":
+			t.Paragraph(layout.Green, "Done in "+runTime(r)+": "+workSummary+".")
 		case onlyAwaitedMoves:
 			t.Paragraph(layout.Green, "Done in "+runTime(r)+": "+phrase.Count(r.Moves.Done, "earlier move")+" finished.")
 		case len(r.Applied) > 0:
@@ -91,10 +91,11 @@ func writeVerdict(t *layout.Writer, r apply.Result) {
 	if r.Exit == apply.ExitDone {
 		return
 	}
-	isMerge := r.Plan.Scope.ByKeys
-	if !isMerge { // For a merge, MergeNotes reports the changes that stay open.
-		t.Command("To see how to fix this", phrase.PlanCommand)
+	appliesGitMerge := r.Plan.Scope.ByKeys
+	if appliesGitMerge {
+		return // MergeNotes reports the changes that stay open.
 	}
+	t.Command("To see how to fix this", phrase.PlanCommand)
 }
 
 // verifiedWords returns sentences about what a run has verified, or "".
@@ -414,6 +415,7 @@ func writeReason(t *layout.Writer, reason string) {
 // run applies a merge.
 func Report(w io.Writer, p *plans.Plan, r apply.Result, notes merge.Notes, failed error, o layout.Options) error {
 	title := "Applied"
+	// A run can complete its plan although some requested changes were refused.
 	isPartlyRefused := r.Exit == apply.ExitDone && failed != nil
 	switch {
 	case r.Exit == apply.ExitStopped && !r.Finished:
@@ -460,7 +462,7 @@ func writeReport(
 			return err
 		}
 	}
-	// The error above already includes the notes about this run's own changes, so only the other notes follow.
+	// A note about one of this run's own changes fails the run, so the text of failed already has that note.
 	others := lists.Filter(notes, func(n merge.Note) bool { return !n.Own })
 	result.WriteString("\n")
 	if err := MergeNotes(&result, others, layout.Options{Width: 120, CompleteRemedy: o.CompleteRemedy}); err != nil {

@@ -20,8 +20,8 @@ import (
 // listedACLs has the keys of the ACLs that the list shows in full.
 type listedACLs struct{ grants, revocations map[plans.Key]bool }
 
-// reviewedKeys writes the settings that a pull request changes, and returns the ACLs among them.
-func (b *markdown) reviewedKeys(p *plans.Plan) listedACLs {
+// writeReviewedKeys writes the settings that a pull request changes, and returns the ACLs among them.
+func (b *markdown) writeReviewedKeys(p *plans.Plan) listedACLs {
 	listed := listedACLs{grants: map[plans.Key]bool{}, revocations: map[plans.Key]bool{}}
 	lines := withCosts(keyLines(layout.Options{}, shownKeys(p)), p)
 	if len(lines) == 0 {
@@ -85,8 +85,8 @@ func withCosts(lines []changeLine, p *plans.Plan) (out []changeLine) {
 			}
 		}
 		words := costWords(cost, caused)
-		// An effect, such as the settings of a new topic, belongs to one block. A line for several keys shows only costs.
-		if len(line.keys) == 1 {
+		// Details such as the settings of a new topic would be ambiguous below a line that several topics share.
+		if isAboutOneBlock := len(line.keys) == 1; isAboutOneBlock {
 			words = append(words, effectWords(caused)...)
 		}
 		out = append(out, line)
@@ -116,8 +116,9 @@ func costWords(cost plans.Work, edits []plans.Edit) []string {
 // effectWords says what the edits of one block do beyond its changed lines, such as the settings of a new topic.
 func effectWords(edits []plans.Edit) (words []string) {
 	for _, e := range edits {
+		isLosslessValueEdit := e.Value != nil && len(e.Value.Losses) == 0
 		switch {
-		case e.Value != nil && len(e.Value.Losses) == 0:
+		case isLosslessValueEdit:
 			words = append(words, valueEffectWords(e.Value))
 		case e.Field == plans.FieldExists && e.Change.Action == plans.Create:
 			words = append(words, valueWords(*e.Change)...)

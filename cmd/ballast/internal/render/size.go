@@ -3,6 +3,7 @@ package render
 import (
 	"fmt"
 	"io"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -55,7 +56,7 @@ func writeSizeNotes(t *layout.Writer, r *sizing.Report) {
 		t.Wrapped("- ", fmt.Sprintf("The topic has %s. If you add more, existing keys map to different partitions.",
 			phrase.Count(r.Existing, "partition")))
 	}
-	hasConsumers := len(r.Needs) > 1 && r.Needs[1].Code == "consumers" // The first need is that of the producers.
+	hasConsumers := slices.ContainsFunc(r.Needs, func(n sizing.Need) bool { return n.Code == "consumers" })
 	if hasConsumers {
 		t.Wrapped("- ", fmt.Sprintf("A consumer group needs at least %s to keep up. At most %s can read at the same time.",
 			phrase.Count(r.Consumers, "member"), humanize.Comma(int64(r.Partitions))))
@@ -199,16 +200,18 @@ func BrokenLimits(r *sizing.Report) string {
 		if c.Verdict != sizing.Broken {
 			continue
 		}
-		// A broken check exceeds its limit with all brokers alive, or else only after one of them has failed.
-		m := c.Alive
-		when := ""
-		isExceededWithAllAlive := c.Alive != nil && c.Alive.Value > c.Alive.Limit
-		if !isExceededWithAllAlive {
-			m = c.Dead
-			when = fmt.Sprintf(" if broker %d fails", *c.Dead.Failed)
-		}
+		m, when := exceededMeasure(c)
 		lines = append(lines, fmt.Sprintf("%s%s: %s, but the limit is %s. %s",
 			sizeChecks[c.Code].name, when, inUnit(m.Value, c.Unit), inUnit(m.Limit, c.Unit), sizeChecks[c.Code].remedy))
 	}
 	return strings.Join(lines, "\n")
+}
+
+// exceededMeasure returns the measure that exceeds the limit of a broken check. If the limit is exceeded only after a
+// broker fails, when is a suffix that names that broker.
+func exceededMeasure(c sizing.Check) (m *sizing.Measure, when string) {
+	if c.Alive != nil && c.Alive.Value > c.Alive.Limit {
+		return c.Alive, ""
+	}
+	return c.Dead, fmt.Sprintf(" if broker %d fails", *c.Dead.Failed)
 }

@@ -43,7 +43,8 @@ func writeStatus(w io.Writer, d *status.Report, o layout.Options, progressLast b
 		writeThrottles(t, d)
 		t.Line("Brokers as of %s:", d.TakenAt.UTC().Format(time.RFC3339))
 		writeStatusBrokers(t, d.Brokers)
-		if t.Full || len(d.Findings)+len(d.LogDirMoves) > 0 {
+		needsDetails := len(d.Findings) > 0 || len(d.LogDirMoves) > 0 // Otherwise the report stays short.
+		if t.Full || needsDetails {
 			t.Tables(statusLogDirs(d, o))
 			t.Tables(statusSiteTable(d))
 		}
@@ -172,9 +173,10 @@ func journalNotices(d *status.Report, o layout.Options) (out []diag.Diagnostic) 
 	warn := func(summary string, detail ...string) {
 		out = append(out, newNotice(diag.SeverityWarning, summary, detail...))
 	}
-	seemsStopped := d.Unfinished && d.Holder == nil
 	// Status tries to read the lock only for an unfinished apply, so a failed read implies that there is one.
-	if isHolderUnknown := d.IsUnread(state.PartLock); isHolderUnknown {
+	mayBeRunning := d.IsUnread(state.PartLock)
+	seemsStopped := d.Unfinished && d.Holder == nil
+	if mayBeRunning {
 		warn("An apply has not finished, and may still be running")
 	} else if seemsStopped && d.Pause == nil { // During a pause, the stop is intended.
 		summary := "An apply stopped before it finished"

@@ -38,13 +38,13 @@ func throttleTable(o layout.Options, r *status.Report) layout.Table {
 	}
 	nameAndInitiator := func(t temporary.Throttle) string { return t.Name + initiator(t.Ours, r.KnowsOwnMoves) }
 	for _, ofConfig := range lists.GroupBy(r.Throttles, nameAndInitiator) {
-		values := lists.GroupBy(ofConfig, func(t temporary.Throttle) string { return t.Value })
-		hasManyValues := o.ShownCount(len(values), layout.FoldSimilar) < len(values)
-		if hasManyValues {
+		byValue := lists.GroupBy(ofConfig, func(t temporary.Throttle) string { return t.Value })
+		rowsAllowed := o.ShownCount(len(byValue), layout.FoldSimilar)
+		if len(byValue) > rowsAllowed {
 			addRow(valueRange(ofConfig), ofConfig)
 			continue
 		}
-		for _, same := range values {
+		for _, same := range byValue {
 			value := ThrottleValue(same[0].Name, same[0].Value)
 			entries := strings.Count(same[0].Value, ":") // A list of replicas has entries of the form PARTITION:BROKER.
 			if entries > 2 && !o.Full {
@@ -58,10 +58,9 @@ func throttleTable(o layout.Options, r *status.Report) layout.Table {
 
 // throttledResources names the brokers or topics that have a throttle, or counts them.
 func throttledResources(o layout.Options, same []temporary.Throttle) string {
-	// ShownCount allows one item over its limit, so up to two resources are named. With -full, all are.
-	areFewEnoughToName := o.ShownCount(len(same), 1) == len(same)
+	const maxNamed = 2
 	switch {
-	case areFewEnoughToName:
+	case o.Full || len(same) <= maxNamed:
 		return phrase.Fold(same, len(same), func(t temporary.Throttle) string { return Resource(t.Resource) })
 	case same[0].Resource.Type == state.TopicResource:
 		return phrase.Count(len(same), "topic")

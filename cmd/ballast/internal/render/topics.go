@@ -24,9 +24,10 @@ func Topics(w io.Writer, r *topics.Report, o layout.Options) error {
 			rows, notes = teamTable(r.Teams), nil
 		}
 		if len(r.Topics) > 0 {
+			// A pipe gets all columns. Set Full on a copy of the writer, so that only this table is affected.
 			isPipe := t.Width <= 0
-			tableWriter := *t                   // The copy lets Full apply to this table only.
-			tableWriter.Full = t.Full || isPipe // A pipe gets all columns.
+			tableWriter := *t
+			tableWriter.Full = t.Full || isPipe
 			tableWriter.Table("", rows)
 			t.Blank()
 		}

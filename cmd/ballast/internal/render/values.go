@@ -16,18 +16,19 @@ import (
 // longValue is the length above which two values are shown as a diff instead of in full.
 const longValue = 60
 
-// configWords returns "OLD -> NEW" for a config, or only the new value if there is no old one.
+// configWords returns "OLD -> NEW" for a config, or only the new value if there is no old one. If both
+// values are long and they differ, it returns their diff.
 func configWords(k plans.ConfigChange) string {
 	after := valueWithSource(k.Name, k.After, k.AfterSource)
 	if k.Pins && k.Before != nil { // The value stays the same, but the topic no longer inherits it.
 		after += " (now set on the topic)"
 	}
 	isLong := func(value *string) bool { return value != nil && len(*value) > longValue }
-	keepsValue := k.Pins || state.SameOverride(k.Before, k.After) // Only its source changes, which a diff would hide.
+	onlySourceChanges := k.Pins || state.SameOverride(k.Before, k.After)
 	switch {
 	case k.Before == nil && k.BeforeSource == "":
 		return after
-	case isLong(k.Before) && isLong(k.After) && !keepsValue:
+	case isLong(k.Before) && isLong(k.After) && !onlySourceChanges:
 		return inlineDiff(*k.Before, *k.After)
 	}
 	return valueWithSource(k.Name, k.Before, k.BeforeSource) + " -> " + after

@@ -32,8 +32,12 @@ func formatSeconds(n int64) string {
 	return withoutZeros.Replace(words)
 }
 
-// withoutZeros removes the smaller units of a duration if they are 0: "5h0m0s" becomes "5h".
-var withoutZeros = strings.NewReplacer("d0h", "d", "h0m0s", "h", "m0s", "m")
+// withoutZeros removes the smaller units of a duration if they are 0.
+var withoutZeros = strings.NewReplacer(
+	"d0h", "d", // "3d0h" becomes "3d".
+	"h0m0s", "h", // "5h0m0s" becomes "5h".
+	"m0s", "m", // "5h20m0s" becomes "5h20m".
+)
 
 // elapsed formats how long a run took.
 func elapsed(seconds float64) string {
@@ -64,7 +68,7 @@ func CountIfAny(format string, n int, noun string) string {
 	return fmt.Sprintf(format, phrase.Count(n, noun))
 }
 
-// NonEmpty returns the texts that are not "".
+// NonEmpty returns the texts that are not "". The call NonEmpty(list...) overwrites list.
 func NonEmpty(texts ...string) []string {
 	return slices.DeleteFunc(texts, func(text string) bool { return text == "" })
 }

@@ -62,7 +62,8 @@ func Code(name string) Raw {
 }
 
 // Visible returns a writer that escapes control and format characters in the form \u001b. A terminal does not
-// interpret that, but JSON and JavaScript read it back as the same character.
+// interpret that, but JSON and JavaScript read it back as the same character. Line feeds, tabs and carriage
+// returns are not escaped.
 func Visible(w io.Writer) io.Writer { return &visible{w: w} }
 
 type visible struct {
@@ -73,8 +74,8 @@ type visible struct {
 	buffer []byte
 }
 
-// printableASCII returns how many bytes at the start of a text are printable ASCII.
-func printableASCII(text []byte) int {
+// countPrintableASCII returns how many bytes at the start of a text are printable ASCII.
+func countPrintableASCII(text []byte) int {
 	for i, b := range text {
 		if b < ' ' || b > '~' {
 			return i
@@ -101,9 +102,10 @@ func (v *visible) writeChunk(p []byte) error {
 		text = append(v.rest, p...)
 	}
 	out := v.buffer[:0]
-	for utf8.FullRune(text) { // The loop stops at the end, or before a character that the chunk cuts off.
+	// Go on while text starts with a complete character. An incomplete one waits in v.rest for the next chunk.
+	for utf8.FullRune(text) {
 		// This fast path handles most of a document, which can be 100 MB long.
-		if n := printableASCII(text); n > 0 {
+		if n := countPrintableASCII(text); n > 0 {
 			out = append(out, text[:n]...)
 			text = text[n:]
 			continue
@@ -164,8 +166,9 @@ func fenced(language, text string, maxBytes int, toSeeAll string) (block string,
 	cutNotice := ""
 	if available := maxBytes - 2*len(fence); len(text) > available {
 		cutNotice = "… cut for length. " + toSeeAll + "\n"
-		text = text[:max(0, available-len(cutNotice))]
-		text = text[:strings.LastIndexByte(text, '\n')+1] // Keep only whole lines.
+		fitting := text[:max(0, available-len(cutNotice))]
+		endOfWholeLines := strings.LastIndexByte(fitting, '\n') + 1
+		text = fitting[:endOfWholeLines]
 	}
 	return fence + language + "\n" + text + cutNotice + fence + "\n", strings.Count(text, "\n")
 }

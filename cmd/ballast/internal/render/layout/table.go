@@ -112,17 +112,17 @@ func (t *Writer) Table(indent string, table Table) {
 // row writes a line of a table. On a terminal that is too narrow, its last cell wraps within its column.
 func (t *Writer) row(line, lastCell string) {
 	const minRoomToWrap = 20
-	otherCells := strings.TrimSuffix(line, lastCell)
-	room := t.LineWidth() - Width(otherCells)
-	isTerminal := t.Width > 0
-	overflowsTerminal := isTerminal && Width(line) > t.LineWidth()
-	if !overflowsTerminal || room < minRoomToWrap {
+	beforeLastCell := strings.TrimSuffix(line, lastCell)
+	roomForLastCell := t.LineWidth() - Width(beforeLastCell)
+	isPipe := t.Width <= 0
+	fits := Width(line) <= t.LineWidth()
+	if isPipe || fits || roomForLastCell < minRoomToWrap {
 		t.Line("%s", Raw(line))
 		return
 	}
 	cellStyle := Style(ansiSequence.FindString(lastCell)) // The first colour in the cell, or Plain.
-	indent := strings.Repeat(" ", Width(otherCells))
-	t.Painted(cellStyle, Raw(otherCells), indent, Uncoloured(lastCell))
+	indent := strings.Repeat(" ", Width(beforeLastCell))
+	t.Painted(cellStyle, Raw(beforeLastCell), indent, Uncoloured(lastCell))
 }
 
 // fitColumns returns the indexes of the columns that fit into a width, and the heads of the others.
@@ -183,7 +183,7 @@ func (t *Writer) Tables(list []TitledTable) {
 	}
 }
 
-// WithRows returns the tables that are not empty.
+// WithRows returns the tables that are not empty. It modifies list.
 func WithRows(list ...TitledTable) []TitledTable {
 	return slices.DeleteFunc(list, func(titled TitledTable) bool { return len(titled.Table.Rows) == 0 })
 }

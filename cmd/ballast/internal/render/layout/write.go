@@ -63,7 +63,8 @@ func (o Options) Complete(r diag.Remedy) diag.Remedy {
 	return o.CompleteRemedy(r)
 }
 
-// Mention returns a completed command in backticks, for a sentence. It is only for commands that change nothing.
+// Mention returns a command in backticks, for use in a sentence. Complete adds the flags and the directory of this run.
+// Use Mention only for read-only commands, such as `ballast status`.
 func (o Options) Mention(command phrase.Command) string {
 	return "`" + o.Complete(diag.Remedy{Command: command}).Command.String() + "`"
 }
@@ -106,8 +107,8 @@ func (o Options) Paint(s Style, text string) Raw {
 type Writer struct {
 	Options
 	w *bufio.Writer
-	// repairs has the text of each written remedy that has Repairs set, so that Remedies does not repeat it.
-	repairs []string
+	// writtenRepairs has the remedies for lost replicas that were already written. Each is written only once.
+	writtenRepairs []string
 }
 
 // Write passes a Writer for w to the given function. Then it flushes the Writer, and returns the first write
@@ -149,10 +150,10 @@ func (t *Writer) Remedies(indent string, remedies ...diag.Remedy) {
 		r = t.Complete(r)
 		if r.Repairs {
 			repair := r.Declare + r.Command.String()
-			if slices.Contains(t.repairs, repair) {
+			if slices.Contains(t.writtenRepairs, repair) {
 				continue
 			}
-			t.repairs = append(t.repairs, repair)
+			t.writtenRepairs = append(t.writtenRepairs, repair)
 		}
 		for _, line := range r.Lines(t.LineWidth() - len(indent)) {
 			t.Verbatim("%s%s", indent, line)

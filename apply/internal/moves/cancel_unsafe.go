@@ -1,0 +1,107 @@
+package moves
+
+import (
+	"fmt"
+
+	"ballast/apply/internal/step"
+	"ballast/config"
+	"ballast/internal/lists"
+	"ballast/internal/phrase"
+	"ballast/planner/plans"
+	"ballast/state"
+)
+
+// This file cancels the moves that must not continue during a run.
+
+// CancelUnsafe cancels the moves that would fill a disk. If there are none, it cancels the moves that are
+// unable to finish. It reports whether it has tried to cancel any.
+func (k *Reassign) CancelUnsafe() (bool, error) {
+	reasons, err := k.space.guardDisks(k.throttles.ceiling())
+	if err != nil {
+		return false, err
+	}
+	if len(reasons) == 0 {
+		return k.cancelUnableToFinish()
+	}
+	unsafe := lists.Filter(k.queue.front, func(m *move) bool { return reasons[m] != "" })
+	for _, m := range unsafe {
+		k.session.Warn("Cancelling the %s: %s", m.Task, reasons[m])
+		// Cancel the move even if producers need its new replica, because a full disk would stop the
+		// producers of many more partitions.
+		if k.space.producersNeed(m) {
+			k.session.Warn("After the cancel, %s can refuse writes with acks=all. "+
+				"Start its brokers %v, or lower its min.insync.replicas", m.Partition(), m.sources)
+		}
+		if inherited := k.session.View.Inherited[m.Partition()]; inherited != nil {
+			k.session.Warn("After the cancel, %s keeps its new replicas on %s, without a throttle. Free space, and plan again",
+				m.Partition(), phrase.Brokers(inherited))
+		}
+	}
+	return true, k.cancel(unsafe, reasons)
+}
+
+// cancelUnableToFinish cancels ballast's moves into a failed log dir. If on_failed_gate asks for it, it also
+// cancels those that have stalled. It keeps any move whose cancel would stop producers. It reports whether
+// it has tried to cancel any.
+func (k *Reassign) cancelUnableToFinish() (bool, error) {
+	var candidates []*move
+	reasons := map[*move]string{}
+	for _, m := range lists.Filter(k.queue.front, func(m *move) bool { return startedByBallast(k.session, m.Task) }) {
+		failedDir := k.space.failedTarget(m)
+		switch {
+		case m.hasCopyThatStays():
+			continue // The takeover decides whether to cancel this move.
+		case failedDir != nil && !k.intoFailedDir[m]:
+			k.intoFailedDir[m] = true
+			reasons[m] = fmt.Sprintf("%s has failed", failedDir)
+			k.session.Warn("The %s cannot finish: %s", m.Task, reasons[m])
+		case m.stalled() && !m.Postponed && k.job.Limits.OnFailedGate == config.CancelOnFailedGate:
+			reasons[m] = m.Blocker.Why
+		default:
+			continue
+		}
+		candidates = append(candidates, m)
+	}
+	if len(candidates) == 0 {
+		return false, nil
+	}
+	safe, refused, err := SafeToCancel(k.session, lists.Map(candidates, k.toCancel))
+	if err != nil {
+		return false, err
+	}
+	k.warnNotCancelled(refused)
+	isSafe := lists.Set(lists.Map(safe, plans.Move.Key))
+	candidates = lists.Filter(candidates, func(m *move) bool { return isSafe[m.Partition()] })
+	return len(candidates) > 0, k.cancel(candidates, reasons)
+}
+
+// cancel cancels moves that ballast has started, and fails their tasks with the given reasons.
+func (k *Reassign) cancel(moves []*move, reasons map[*move]string) error {
+	cancelled, refused, err := Cancel(k.session, lists.Map(moves, k.toCancel))
+	isCancelled := lists.Set(lists.Map(cancelled, plans.Move.Key))
+	for _, m := range moves {
+		if isCancelled[m.Partition()] {
+			m.Fail(reasons[m] + ", so its move was cancelled")
+		}
+	}
+	k.warnNotCancelled(refused)
+	return err
+}
+
+// toCancel returns the journal's record of a running move, for Cancel. Its Before has the replicas that a cancel
+// leaves. After a retarget, these include the new replicas that the move has inherited.
+func (k *Reassign) toCancel(m *move) plans.Move {
+	recorded := k.session.RecordedMove(m.Partition())
+	if inherited := k.session.View.Inherited[m.Partition()]; inherited != nil {
+		p := k.session.View.Partition(m.Partition())
+		droppedByCancel := state.Without(p.Adding, inherited)
+		recorded.Before = state.Without(p.Replicas, droppedByCancel)
+	}
+	return recorded
+}
+
+func (k *Reassign) warnNotCancelled(refused []step.Left) {
+	for _, l := range refused {
+		k.session.Warn("Cannot cancel the move of %s-%d: %s", l.Topic, l.Partitions[0], l.Why)
+	}
+}

@@ -1,0 +1,134 @@
+package connection
+
+import "time"
+
+// This file opens a Broker's connections in the background, and tracks whether the broker answers.
+
+// Health says how the last contact with a broker went. Smaller values are better.
+type Health int
+
+const (
+	Answering Health = iota
+	// Untried means that the first connection is not open yet.
+	Untried
+	Failing
+)
+
+// Health returns how the last contact with the broker went.
+func (b *Broker) Health() Health {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	switch {
+	case b.failure != nil:
+		return Failing
+	case b.versions == nil:
+		return Untried
+	}
+	return Answering
+}
+
+// probeIfQuiet tells a slow broker from a silent one. It is called repeatedly while a request waits for its answer
+// on c, and returns an error if the request should give up.
+//
+// After probeAfter without an answer, it opens a new connection in the background. The waiting request gives up
+// once the broker is marked as silent and has sent nothing for Dialer.Timeout.
+func (b *Broker) probeIfQuiet(c *conn, sent time.Time) error {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	// A large answer that is still arriving on c shows that the broker is alive.
+	if at := time.Unix(0, c.socket.lastRead.Load()); at.After(b.lastAnswerAt) {
+		b.lastAnswerAt = at
+	}
+	quiet := time.Since(b.lastAnswerAt)
+	if b.silent && quiet >= b.dialer.Timeout {
+		return b.failure
+	}
+	if quiet >= probeAfter && time.Since(sent) >= probeAfter {
+		b.startConnecting()
+	}
+	return nil
+}
+
+// Hangs reports whether the broker has sent nothing for probeAfter, and has not yet answered a new connection
+// either. A broker that is already known to be silent does not count.
+func (b *Broker) Hangs() bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.connectLoopRuns && !b.silent && time.Since(b.lastAnswerAt) >= probeAfter
+}
+
+// Probe opens a connection in the background, unless the broker has just answered. If several brokers are probed at
+// once, their timeouts run in parallel.
+func (b *Broker) Probe() {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if time.Since(b.lastAnswerAt) >= probeAfter {
+		b.startConnecting()
+	}
+}
+
+// startConnecting opens a connection in the background, unless an attempt is under way. The attempt
+// continues even if the caller stops waiting, so later requests learn its result. b.mu must be
+// locked.
+func (b *Broker) startConnecting() {
+	if b.connectLoopRuns {
+		return
+	}
+	b.connectLoopRuns = true
+	go func() {
+		// Keep trying while the broker is silent.
+		for {
+			if silent := b.connect(); !silent {
+				return
+			}
+			if !sleep(b.lifetime, time.Second) {
+				return
+			}
+			b.closeIdle()
+		}
+	}()
+}
+
+// connect makes one attempt to open a connection, and reports whether the broker is silent.
+func (b *Broker) connect() (silent bool) {
+	began := time.Now()
+	c, err := b.open(b.lifetime, b.dialer.Timeout)
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	defer b.notify()
+	b.attempts++
+	if b.failure == nil {
+		b.failingSince = began
+	}
+	b.failure = err
+	tookLong := time.Since(began) >= min(probeAfter, b.dialer.Timeout)
+	answeredMeanwhile := b.lastAnswerAt.After(began)
+	b.silent = err != nil && tookLong && !answeredMeanwhile
+	if !b.silent {
+		b.connectLoopRuns = false // The loop in startConnecting ends after this attempt.
+	}
+	if err == nil {
+		b.keep(c, 0)
+	}
+	return b.silent
+}
+
+// FailingFor returns for how long no connection could be opened, or 0 if the broker answers.
+func (b *Broker) FailingFor() time.Duration {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.failure == nil {
+		return 0
+	}
+	return time.Since(b.failingSince)
+}
+
+// silence returns the error of a broker that is known to be silent, or nil.
+func (b *Broker) silence() error {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.silent {
+		return b.failure
+	}
+	return nil
+}
