@@ -110,7 +110,7 @@ func writeChanges(t *layout.Writer, list []plans.Change) {
 		seenOfKind[kind]++
 		isExample := seenOfKind[kind] <= layout.FoldSimilar && shown < layout.FoldTopics
 		// The largest copies come first in the list.
-		copiesMost := copiedBytes(c.Assignments) > 0 && shown < largestTopicCount
+		copiesMost := shown < largestTopicCount && copiedBytes(c.Assignments) > 0
 		deservesDetail := !isLargePlan || isExample || copiesMost
 		if t.Full || (c.Action == plans.Update && deservesDetail) {
 			shown++

@@ -115,8 +115,8 @@ func (t *Writer) row(line, lastCell string) {
 	beforeLastCell := strings.TrimSuffix(line, lastCell)
 	roomForLastCell := t.LineWidth() - Width(beforeLastCell)
 	isPipe := t.Width <= 0
-	fits := Width(line) <= t.LineWidth()
-	if isPipe || fits || roomForLastCell < minRoomToWrap {
+	fits := isPipe || Width(line) <= t.LineWidth()
+	if fits || roomForLastCell < minRoomToWrap {
 		t.Line("%s", Raw(line))
 		return
 	}
