@@ -42,12 +42,15 @@ func ClearThrottles(
 	if err != nil || len(chosen) == 0 {
 		return nil, err
 	}
-	// The user can take minutes to choose, and a move can start in that time. So read the cluster again.
+	// The user can take minutes to choose, and a move or a refill can start in that time. So read the cluster again.
 	live, err := s.SnapshotOf(nil) // This reads all topics. With nil, it waits for the configs and size of none.
 	if err != nil {
 		return nil, err
 	}
 	if err := checkUnused(chosen, session.NewView(live, s.Clock.Now())); err != nil {
+		return nil, err
+	}
+	if err := checkNoRefillNeeds(chosen, live); err != nil {
 		return nil, err
 	}
 	if s.Recorded.Begin == nil {
@@ -164,6 +167,20 @@ func checkUnused(throttles []temporary.Throttle, v *session.View) error {
 		"Wait for the moves.",
 		diag.Remedy{Purpose: "To see them", Command: phrase.StatusCommand},
 		diag.Remedy{Purpose: "To cancel them instead", Command: phrase.CancelAllCommand})
+}
+
+// checkNoRefillNeeds returns a *Refusal if a broker that refills its disk needs one of the throttles.
+func checkNoRefillNeeds(throttles []temporary.Throttle, live *state.Snapshot) error {
+	refillingBrokerOf := temporary.RefillThrottles(live)
+	var uses []string
+	for _, t := range throttles {
+		if broker, limitsRefill := refillingBrokerOf[t.Key()]; limitsRefill {
+			uses = append(uses, fmt.Sprintf("broker %d needs %s", broker, t.Key()))
+		}
+	}
+	return session.RefuseIfAny(uses, "throttle_in_use",
+		"A broker has begun to refill its disk. Without these throttles, it would fetch at full speed",
+		"Run this command again to remove the other throttles.")
 }
 
 // removeThrottles removes the chosen throttles, except those whose value has changed in the meantime. It
