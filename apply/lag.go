@@ -214,6 +214,12 @@ func (w *lagWatch) askBrokers() {
 			topic := metadata[id].Topic(t.Topic)
 			answers.Add(id, topic != nil && kind.IsShown(t, topic))
 		}
+		// A broker that was behind stays behind while it gives no answer.
+		for _, id := range state.Without(brokers, answering) {
+			if slices.Contains(w.watched[t].behind, id) {
+				answers.Behind = append(answers.Behind, id)
+			}
+		}
 		w.note(t, &answers)
 	}
 }

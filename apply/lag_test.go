@@ -135,6 +135,34 @@ func TestABrokerThatIsBehindHoldsOnlyItsOwnMoves(t *testing.T) {
 	})
 }
 
+func TestABrokerThatIsBehindGetsNoMoreCopiesWhileItIsSilent(t *testing.T) {
+	topics := []state.Topic{liveTopic("first", 10_000*mb, list(1)), liveTopic("second", 10*mb, list(2))}
+	withLag(t, 0, topics, func(l *lab) {
+		l.must(l.DelayMetadata(4, longLag))
+		l.StallMove("first", 0)
+		d := desiredState(0, pinnedTopic("first", list(4)), pinnedTopic("second", list(4)))
+		d.Apply.Elections = config.Elections{Count: 1, Every: 20}
+		var endSilence func()
+		l.after(15*time.Second, func() {
+			endSilence = l.InjectFault(sandbox.Fault{Key: kmsg.Metadata.Int16(), Brokers: list(4), NoRequest: true})
+		})
+		l.after(time.Minute, func() {
+			endSilence()
+			l.ResumeMove("first", 0)
+		})
+		l.expectDone(l.plan(d))
+		var starts []time.Duration
+		for _, e := range l.events {
+			if e.Kind == event.Submitted {
+				starts = append(starts, e.At.Sub(l.events[0].At))
+			}
+		}
+		if len(starts) != 2 || starts[1] < longLag {
+			l.Errorf("want the second move to wait for broker 4, got starts after %v\n%s", starts, l.eventLog())
+		}
+	})
+}
+
 func TestACancelByAnotherToolIsNoticedDespiteALag(t *testing.T) {
 	withLag(t, longLag, []state.Topic{liveTopic("orders", 200*mb, list(1, 3))}, func(l *lab) {
 		l.once(copying, func() { l.after(5*time.Second, func() { l.must(l.ForeignReassignment("orders", 0)) }) })
