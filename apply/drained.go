@@ -48,43 +48,56 @@ func reportDrained(s *session.Session, plan *plans.Plan, live *state.Snapshot) (
 				id, state.Without(voters, broker))
 			s.Emit(event.Event{Kind: event.Warning, Brokers: broker, Message: message})
 		}
-		message := awaitEmptyLogDirs(s, id, deadline)
-		s.Emit(event.Event{Kind: event.Drained, Brokers: broker, Message: message})
-		messages = append(messages, message)
+		found := awaitEmptyLogDirs(s, id, deadline)
+		kind := event.Drained
+		if found.hasReplicas {
+			kind = event.Warning // A script may remove every broker for which it sees event.Drained.
+		}
+		s.Emit(event.Event{Kind: kind, Brokers: broker, Message: found.message})
+		messages = append(messages, found.message)
 	}
 	return messages
 }
 
+// drainedBroker is the state of a broker that the run has emptied.
+type drainedBroker struct {
+	message string
+	// isEmpty means that nothing is left on the broker. A broker that is down counts as empty.
+	isEmpty bool
+	// hasReplicas means that the broker has got replicas again.
+	hasReplicas bool
+}
+
 // awaitEmptyLogDirs waits until a drained broker has deleted the data of its former replicas, or until the deadline. It
-// returns a sentence that describes the broker at that point.
-func awaitEmptyLogDirs(s *session.Session, id state.BrokerID, deadline time.Time) string {
+// returns the state of the broker at that point.
+func awaitEmptyLogDirs(s *session.Session, id state.BrokerID, deadline time.Time) drainedBroker {
 	for {
-		message, empty := describeDrained(s, id)
-		if empty || !s.Clock.Now().Before(deadline) {
-			return message
+		found := describeDrained(s, id)
+		if found.isEmpty || !s.Clock.Now().Before(deadline) {
+			return found
 		}
 		if err := s.Sleep(max(500*time.Millisecond, s.Poll.Rounds(1))); err != nil {
-			return message
+			return found
 		}
 		const noRetries = 0
 		if err := s.Observe(noRetries); err != nil {
-			return message
+			return found
 		}
 	}
 }
 
-// describeDrained describes a broker that the run has emptied, and reports whether nothing is left on it. A broker
-// that is down counts as empty.
-func describeDrained(s *session.Session, b state.BrokerID) (message string, empty bool) {
+// describeDrained describes a broker that the run has emptied.
+func describeDrained(s *session.Session, b state.BrokerID) drainedBroker {
 	if !s.View.Alive[b] {
-		return fmt.Sprintf("Broker %d is down, and no partition needs it", b), true
+		return drainedBroker{message: fmt.Sprintf("Broker %d is down, and no partition needs it", b), isEmpty: true}
 	}
 	dirs, errs, err := s.Cluster.LogDirs(s.ReadCtx, []state.BrokerID{b})
 	if err == nil {
 		err = errs[0]
 	}
 	if err != nil {
-		return fmt.Sprintf("Broker %d has no replicas, but its log dirs cannot be read (%v)", b, err), false
+		message := fmt.Sprintf("Broker %d has no replicas, but its log dirs cannot be read (%v)", b, err)
+		return drainedBroker{message: message}
 	}
 	left := lists.Map(dirs[0].Replicas, func(r state.ReplicaSize) state.TopicPartition { return r.TopicPartition })
 	isAssigned := func(tp state.TopicPartition) bool {
@@ -92,13 +105,15 @@ func describeDrained(s *session.Session, b state.BrokerID) (message string, empt
 		return p != nil && slices.Contains(p.Replicas, b)
 	}
 	if inUse := lists.Filter(left, isAssigned); len(inUse) > 0 { // For instance, a topic was created meanwhile.
-		return fmt.Sprintf("Broker %d has replicas again: %s. Drain it again before you remove it",
-			b, phrase.List("%s", inUse)), false
+		message := fmt.Sprintf("Broker %d has replicas again: %s. Drain it again before you remove it",
+			b, phrase.List("%s", inUse))
+		return drainedBroker{message: message, hasReplicas: true}
 	}
 	if len(left) > 0 {
-		return fmt.Sprintf("Broker %d can be removed, unless it has topics that ballast cannot see. "+
+		message := fmt.Sprintf("Broker %d can be removed, unless it has topics that ballast cannot see. "+
 			"Its log dirs have directories that no visible partition uses: %s",
-			b, phrase.List("%s", left)), false
+			b, phrase.List("%s", left))
+		return drainedBroker{message: message}
 	}
-	return fmt.Sprintf("Broker %d is empty, and can be removed", b), true
+	return drainedBroker{message: fmt.Sprintf("Broker %d is empty, and can be removed", b), isEmpty: true}
 }

@@ -233,6 +233,9 @@ func TestADrainedBrokerThatGetsAReplicaAgainIsNotCalledRemovable(t *testing.T) {
 	})
 	l.apply(l.plan(d))
 	l.expectMessage("Broker 3 has replicas again: other-0")
+	if drained := l.messages(event.Drained); len(drained) > 0 {
+		t.Errorf("a broker with a replica is called drained: %q", drained)
+	}
 }
 
 // A run is interrupted while it throttles broker 5, and that broker then stays down for several
