@@ -291,6 +291,42 @@ func (f *fullDiskLog) Append(ctx context.Context, record []byte) error {
 	return f.Log.Append(ctx, record)
 }
 
+func TestALostSuspendedPlanDoesNotDenyTheWritesOfTheRun(t *testing.T) {
+	t.Parallel()
+	l := newLab(t, liveTopic("orders", 100*mb, list(1)))
+	l.applyInterrupted(l.plan(desiredState(5*mb, pinnedTopic("orders", list(2)))))
+	p := l.plan(desiredState(5*mb, declaredTopic("new", 1, 1)))
+	p.Scope.Limited = true
+	l.journalIn(&fullAfterEndLog{Log: l.log}, func(j *journal.Journal) {
+		res, err := harness.Run(t.Context(), l.checker, apply.Options{Plan: p, Env: l.env(j)})
+		if want := "Nothing more was written"; err != nil || !strings.Contains(res.Reason, want) {
+			t.Errorf("got the reason %q and the error %v, want no error and %q in the reason", res.Reason, err, want)
+		}
+	})
+}
+
+// fullAfterEndLog is a journal.Log that accepts no record after the end of a plan.
+type fullAfterEndLog struct {
+	journal.Log
+	isFull bool
+}
+
+func (f *fullAfterEndLog) Append(ctx context.Context, record []byte) error {
+	if f.isFull {
+		return errors.New("no space left on device")
+	}
+	r, err := journal.Decode(record)
+	f.isFull = err == nil && r.Kind == journal.KindEnd
+	return f.Log.Append(ctx, record)
+}
+
+func (f *fullAfterEndLog) Checkpoint(ctx context.Context, record []byte) error {
+	if f.isFull {
+		return errors.New("no space left on device")
+	}
+	return f.Log.Checkpoint(ctx, record)
+}
+
 func TestAJournalThatCannotBeWrittenEndsAllWriting(t *testing.T) {
 	t.Parallel()
 	l, d := newAllStepsLab(t)

@@ -96,7 +96,8 @@ func recordEnd(s *session.Session, unmet string) error {
 	last := len(suspended) - 1
 	begin := suspended[last].Begin()
 	begin.Suspended = suspended[:last]
-	if err := s.Begin(begin); err != nil {
+	// If this second record is lost, only -resume is affected: a new plan finds the work that is left.
+	if err := s.Record(journal.Record{Kind: journal.KindBegin, Holder: &s.Holder, Begin: begin}); err != nil {
 		return err
 	}
 	s.Advise("An earlier apply is not finished",
