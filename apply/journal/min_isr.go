@@ -46,6 +46,9 @@ func (j *Journal) capRestoredMinISRs(ctx context.Context, settings map[temporary
 }
 
 // limitedToInherited caps the restore of a topic that must inherit its min ISR.
+//
+// If the inherited value is unknown, the recorded one stays. Removing the override instead could make the restore wait
+// for brokers that are down. A restore still waits if it would stop writes that the topic accepts now.
 func (j *Journal) limitedToInherited(ctx context.Context, s temporary.Setting) temporary.Setting {
 	if s.Prior == nil {
 		return s

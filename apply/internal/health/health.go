@@ -126,6 +126,7 @@ func (h *Health) Update(v *session.View) {
 			h.cameUp[tp] = true
 		}
 		// A new partition starts without a leader. Its problems count only after it has been healthy once.
+		// There is no time limit: one that is born with a replica on a dead broker must not hold up a repair.
 		isStarting := isNew && !h.cameUp[tp]
 		if healthy || isStarting {
 			delete(h.behindSince, tp)

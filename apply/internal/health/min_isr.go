@@ -46,7 +46,8 @@ func (h *Health) DefaultMinISRGate(newDefault int) *event.Blocker {
 		return event.ClusterBlocker("unknown", event.NoBroker, "Check that the brokers answer.",
 			"the topics that inherit it cannot be read")
 	}
-	// Either read can lack a topic that was just created.
+	// Either read can lack a topic that was just created. So a topic that was just deleted closes the gate too, until
+	// wholeCluster reads the cluster again.
 	for _, topic := range lists.SortedUnique(slices.Concat(whole.TopicNames(), h.session.View.TopicNames())) {
 		before, after := minISRsWithDefault(whole.Topic(topic), newDefault)
 		if closed := h.MinISRGate(topic, before, after); closed != nil {

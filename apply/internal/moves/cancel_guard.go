@@ -31,6 +31,7 @@ func SafeToCancel(s *session.Session, moves []plans.Move) (safe []plans.Move, re
 		return nil, nil, err
 	}
 	// Any one answer can have a stale ISR, so a cancel must be safe according to all answers.
+	// If too few brokers answer, the view decides alone, because a cancel must stay possible while brokers are down.
 	answers := append(s.Cluster.MetadataFromTwo(s.ReadCtx, s.View.LiveBrokers(), topics), s.View.Snapshot)
 	for _, m := range moves {
 		if s.View.Inherited[m.Key()] != nil {
