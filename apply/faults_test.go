@@ -302,6 +302,9 @@ func TestALostSuspendedPlanDoesNotDenyTheWritesOfTheRun(t *testing.T) {
 		if want := "Nothing more was written"; err != nil || !strings.Contains(res.Reason, want) {
 			t.Errorf("got the reason %q and the error %v, want no error and %q in the reason", res.Reason, err, want)
 		}
+		if strings.Contains(res.Reason, "Nothing was written") {
+			t.Errorf("the run has created a topic, but says %q", res.Reason)
+		}
 	})
 }
 
