@@ -47,6 +47,7 @@ var functionCosts = map[string]func(args []cty.Value) int{
 		return budget.CostOf(digits) * budget.CostOf(digits) // Parsing a big number takes quadratic time.
 	},
 	"tolist":    conversionCost,
+	"tomap":     conversionCost,
 	"toset":     conversionCost,
 	"csvdecode": func(args []cty.Value) int { return budget.ExpressionCost * len(budget.TextOf(args[0])) },
 	"trim": func(args []cty.Value) int {
@@ -77,10 +78,10 @@ var functionCosts = map[string]func(args []cty.Value) int{
 	},
 }
 
-// conversionCost is the cost of finding one type for all elements of a tuple.
+// conversionCost is the cost of finding one type for all elements of a tuple or an object.
 func conversionCost(args []cty.Value) int {
 	const comparisonsPerUnit = 40
-	if !args[0].Type().IsTupleType() {
+	if t := args[0].Type(); !t.IsTupleType() && !t.IsObjectType() {
 		return 0
 	}
 	comparisons := countElements(args[0]) * countElements(args[0])
@@ -136,9 +137,10 @@ func countElements(values ...cty.Value) (n int) {
 
 func largestElement(v cty.Value) cty.Value {
 	largest := cty.Zero
+	largestCost := budget.CostOf(largest)
 	for _, element := range elementsOrSelf(v) {
-		if budget.CostOf(element) >= budget.CostOf(largest) {
-			largest = element
+		if cost := budget.CostOf(element); cost >= largestCost {
+			largest, largestCost = element, cost
 		}
 	}
 	return largest

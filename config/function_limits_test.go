@@ -2,6 +2,7 @@ package config
 
 import (
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -19,5 +20,28 @@ func TestThePaddingOfEachRowIsChargedBeforeTheCall(t *testing.T) {
 		if built := verbs * rows * width; charged < built {
 			t.Errorf("formatlist with %s builds %d bytes, but pays for only %d", verb, built, charged)
 		}
+	}
+}
+
+func TestToMapIsChargedForComparingItsElements(t *testing.T) {
+	attributes := map[string]cty.Value{}
+	for i := range 1000 {
+		attributes[strconv.Itoa(i)] = cty.True
+	}
+	tomap := pureFunctions(&budget.Budget{Left: 10 * len(attributes)})["tomap"]
+	if _, err := tomap.Call([]cty.Value{cty.ObjectVal(attributes)}); err == nil {
+		t.Error("tomap compares all pairs of 1000 elements, but pays at most 10 units per element")
+	}
+}
+
+func TestTheLargestElementIsMeasuredOnlyOnce(t *testing.T) {
+	small := slices.Repeat([]cty.Value{cty.True}, 200)
+	large := []cty.Value{cty.ListVal(small)}
+	allocations := func(elements []cty.Value) float64 {
+		return testing.AllocsPerRun(1, func() { largestElement(cty.TupleVal(elements)) })
+	}
+	first, last := allocations(slices.Concat(large, small)), allocations(slices.Concat(small, large))
+	if first > 2*last {
+		t.Errorf("the search allocates %v times if the largest element is first, and %v times if it is last", first, last)
 	}
 }
