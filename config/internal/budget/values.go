@@ -68,7 +68,8 @@ func (s *valueSize) add(v cty.Value, depth int) error {
 }
 
 // CostOf returns the size of a value in units. The value must have passed the limits, as every argument of a
-// function has.
+// function has. Counting stops at maxValueCost, so a value that needed Budget.Slack counts as about that much.
+// Only plan.edits gets slack, and its size does not depend on the policy that reads it.
 func CostOf(v cty.Value) int {
 	var size valueSize
 	_ = size.add(v, 0)
@@ -119,7 +120,7 @@ func CheckText(s string) error {
 	exponentDigits := cmp.Or(m[2], "0")
 	exponent, err := strconv.Atoi(exponentDigits)
 	if err != nil || exponent > MaxDigits || len(s) > maxLength {
-		return errors.New("the number is too large")
+		return errors.New(`the text reads as a huge number, like "1e999"; if it is an ID or a hash, add a prefix`)
 	}
 	return nil
 }
