@@ -64,6 +64,8 @@ func TestAPolicyNamesOnlyCodesAndActionsThatExist(t *testing.T) {
 		`[for e in [for e in plan.edits : e] : e if WORD == e.field] == []`:  "acl",
 		`!contains([for e in plan.edits : e.field], WORD)`:                   "config",
 		`!contains(plan.edits[*].field, WORD)`:                               "config",
+		`!contains(toset(plan.edits[*].field), WORD)`:                        "config",
+		`[for e in tolist(plan.edits) : e if (e.field) == WORD] == []`:       "config",
 		`[for e in plan.edits : e if e[WORD] == "x"] == []`:                  "item",
 		`!contains(change.risks, WORD)`:                                      "retention_lowered",
 		`length(setintersection(toset(plan.risks), local.words)) == 0`:       "topic_deleted",

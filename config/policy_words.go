@@ -69,22 +69,30 @@ func comparedIn(node hclsyntax.Node) []hclsyntax.Expression {
 // collection: in [for r in plan.risks : r == "x"], the origin of r is plan.risks.
 // The argument loops must list outer loops before inner ones.
 func originOf(operand hclsyntax.Expression, loops []*hclsyntax.ForExpr) hclsyntax.Expression {
-	switch e := hcl.UnwrapExpression(operand).(type) {
+	operand = withoutConversions(operand)
+	reference, isReference := hcl.UnwrapExpression(operand).(*hclsyntax.ScopeTraversalExpr)
+	if !isReference {
+		return operand
+	}
+	isBareName := len(reference.Traversal) == 1
+	if i := loopOf(reference, loops); i >= 0 && isBareName {
+		outerLoops := loops[:i]
+		return originOf(loops[i].CollExpr, outerLoops)
+	}
+	return reference
+}
+
+// withoutConversions removes parentheses, toset() and tolist() from around an expression.
+func withoutConversions(expression hclsyntax.Expression) hclsyntax.Expression {
+	switch e := hcl.UnwrapExpression(expression).(type) {
 	case *hclsyntax.ParenthesesExpr:
-		return originOf(e.Expression, loops)
+		return withoutConversions(e.Expression)
 	case *hclsyntax.FunctionCallExpr:
 		if len(e.Args) == 1 && (e.Name == "toset" || e.Name == "tolist") {
-			return originOf(e.Args[0], loops)
+			return withoutConversions(e.Args[0])
 		}
-	case *hclsyntax.ScopeTraversalExpr:
-		isBareName := len(e.Traversal) == 1
-		if i := loopOf(e, loops); i >= 0 && isBareName {
-			outerLoops := loops[:i]
-			return originOf(loops[i].CollExpr, outerLoops)
-		}
-		return e
 	}
-	return operand
+	return expression
 }
 
 // loopOf returns the index of the innermost loop that encloses a reference and declares its first name, or -1.
@@ -114,7 +122,7 @@ func editAttribute(e hclsyntax.Expression, loops []*hclsyntax.ForExpr) string {
 //	plan.edits[*].field               "field"
 //	[for e in plan.edits : e.field]   "field"
 func pathInEdit(expression hclsyntax.Expression, loops []*hclsyntax.ForExpr) (path []string, readsEdits bool) {
-	switch e := hcl.UnwrapExpression(expression).(type) {
+	switch e := hcl.UnwrapExpression(withoutConversions(expression)).(type) {
 	case *hclsyntax.ScopeTraversalExpr:
 		if i := loopOf(e, loops); i >= 0 {
 			path, readsEdits = pathInEdit(loops[i].CollExpr, loops[:i])
