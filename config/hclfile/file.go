@@ -61,7 +61,7 @@ func Parse(name string, src []byte) *File {
 var (
 	unquotedLabel   = regexp.MustCompile(`^\s*(\w+)\s+'?([\w.:/*-]+)'?\s*\{`)
 	identifierLabel = regexp.MustCompile(`^\s*\w+\s+[A-Za-z_][\w-]*\s*\{`)
-	mapAsBlock      = regexp.MustCompile(`\b(config|per_rack|pin)\s*\{`)
+	mapAsBlock      = regexp.MustCompile(`(?:^|\{)\s*(config|per_rack|pin)\s*\{`)
 )
 
 // correction returns advice on how to fix the syntax error in a line. It returns "" unless the mistake is a common one.

@@ -35,3 +35,25 @@ func TestADiagnosticQuotesOnlyALineThatExistsAndHasNoPassword(t *testing.T) {
 		}
 	}
 }
+
+func TestAPasswordInAnObjectIsNotPrintable(t *testing.T) {
+	for _, entry := range []string{`password: "hunter2"`, `"ssl.key.password" : "hunter2"`} {
+		if Parse("main.hcl", []byte(`topic "a" { config = { `+entry+` } }`)).isPrintable(1) {
+			t.Errorf("a line with %s can be printed", entry)
+		}
+	}
+}
+
+func TestOnlyAMapIsSaidToNeedAnEqualsSign(t *testing.T) {
+	for header, want := range map[string]bool{
+		"topic \"a\" {\n  config {": true,
+		`topic "a" { config {`:      true,
+		`topic app-config {`:        false,
+		`topic config {`:            false,
+	} {
+		detail := Parse("main.hcl", []byte(header+"\n  \"retention.ms\" = 1\n}\n")).Diags[0].Detail
+		if got := strings.Contains(detail, "needs an equals sign"); got != want {
+			t.Errorf("the error after %q says %q, want advice on an equals sign: %t", header, detail, want)
+		}
+	}
+}

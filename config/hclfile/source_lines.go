@@ -16,8 +16,9 @@ func isPublicBlock(name string) bool {
 	return schema.ByPath[name] != nil && name != "cluster" && name != "variable" && name != "locals"
 }
 
-// setsPassword matches a line that sets a password. Somebody can write one by mistake even in a public block.
-var setsPassword = regexp.MustCompile(`(?i)password"?\s*=[^=]`)
+// setsPassword matches a line that sets a password with "=" or ":". Somebody can write one by mistake even in a
+// public block.
+var setsPassword = regexp.MustCompile(`(?i)password"?\s*(=[^=]|:)`)
 
 // isPrintable reports whether the source line can be printed.
 func (f *File) isPrintable(line int) bool {
