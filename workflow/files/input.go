@@ -83,7 +83,10 @@ func HCLFiles(target string) ([]string, error) {
 	var names []string
 	if info.IsDir() {
 		dir = target
-		names, _ = hclfile.List(hclfile.Disk(dir)) // A directory that cannot be read is reported below as having no files.
+		names, err = hclfile.List(hclfile.Disk(dir))
+		if err != nil {
+			return nil, diag.Fail("Cannot read "+strconv.Quote(target), "%v.", err)
+		}
 		names = append(names, hclfile.ListSubfolders(hclfile.Disk(dir)).Files...)
 	} else {
 		dir, names = filepath.Dir(target), []string{filepath.Base(target)}

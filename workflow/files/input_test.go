@@ -19,3 +19,16 @@ func TestAnUnreadableTargetIsNotReportedAsMissing(t *testing.T) {
 		t.Errorf("a link to itself gives the error %v, want \"Cannot read\"", err)
 	}
 }
+
+func TestAnUnreadableDirectoryIsNotReportedAsEmpty(t *testing.T) {
+	dir := filepath.Join(t.TempDir(), "prod")
+	if err := os.Mkdir(dir, 0); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := os.ReadDir(dir); err == nil {
+		t.Skip("this user can read every directory")
+	}
+	if _, err := HCLFiles(dir); err == nil || !strings.Contains(err.Error(), "Cannot read") {
+		t.Errorf("an unreadable directory gives the error %v, want \"Cannot read\"", err)
+	}
+}
