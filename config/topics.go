@@ -185,6 +185,7 @@ func (l *loader) checkTopicNames(all []*declaration, d *Desired) {
 			continue // An absent topic is never created, so Kafka cannot refuse its name.
 		}
 		metricName := strings.ReplaceAll(t.name, ".", "_")
+		// One report per topic is enough. The planner also checks new topics against all existing ones.
 		if first := byMetricName[metricName]; first != nil {
 			l.reportCollision(d, first, t)
 		} else {

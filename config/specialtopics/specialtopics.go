@@ -99,6 +99,8 @@ const streamsPartitions = "A Kafka Streams application stops " +
 
 // connectGlobs returns the globs for a topic of Kafka Connect or MirrorMaker 2. For the suffix "configs" and
 // the variant "config", they include "*connect-*configs", "*connect-*config" and "mm2-configs.*.internal".
+// The globs are wide, to cover names such as "kafkaconnect-configs". They also match "disconnect-status", but a false
+// warning does less harm than a missing one.
 func connectGlobs(suffix, variant string) []string {
 	globs := []string{"mm2-" + suffix + ".*.internal"}
 	for _, prefix := range []string{"*connect-*", "*connect_*", "*connect.*"} {
