@@ -78,8 +78,12 @@ func balanceGoal(c *clusterModel, shortfall *findings.Balance) *placement.Balanc
 	if block.Uses(config.ByDisk) {
 		shortfall.UnknownCapacity = unknownCapacities(c)
 	}
-	// ByNetwork stands for both NetworkIn and NetworkOut. isInShortfall keeps it from being listed twice.
-	isInShortfall := map[config.Measure]bool{}
+	// ByNetwork stands for both NetworkIn and NetworkOut. It is listed twice only if just one of them is balanced.
+	type outcome struct {
+		declared   config.Measure
+		isBalanced bool
+	}
+	isInShortfall := map[outcome]bool{}
 	for _, m := range measures {
 		lacksCapacities := m.declared == config.ByDisk && len(shortfall.UnknownCapacity) > 0
 		if !block.Uses(m.declared) || lacksCapacities {
@@ -93,8 +97,9 @@ func balanceGoal(c *clusterModel, shortfall *findings.Balance) *placement.Balanc
 		if m.Measure == placement.NetworkOut {
 			goal.LacksTraffic = !isKnownWellEnough
 		}
-		if len(unmeasured) > 0 && !isInShortfall[m.declared] {
-			isInShortfall[m.declared] = true
+		key := outcome{m.declared, isKnownWellEnough}
+		if len(unmeasured) > 0 && !isInShortfall[key] {
+			isInShortfall[key] = true
 			load := findings.UnmeasuredLoad{Measure: m.shown, Partitions: unmeasured, IsBalanced: isKnownWellEnough}
 			shortfall.Unmeasured = append(shortfall.Unmeasured, load)
 		}

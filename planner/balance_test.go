@@ -1,6 +1,7 @@
 package planner_test
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -135,6 +136,18 @@ func TestUnknownTrafficIsNotBalanced(t *testing.T) {
 	}
 	if codesAmong(p, "balance_unknown") != "balance_unknown" {
 		t.Errorf("it is said more than once: %v", codes(p))
+	}
+}
+
+func TestUnknownConsumerTrafficIsNamedBesideAFewUnknownWriteRates(t *testing.T) {
+	live := withSize(topic("t", times(20, 1)...), 10)
+	for i := 1; i < len(live.Partitions); i++ {
+		live.Partitions[i].WriteRate = state.KnownRate(1000)
+	}
+	p := planOf(balanced(desired(declaredTopic("t", 20, 1)), config.ByNetwork), cluster(2, 0, live))
+	const want = "The consumer traffic of 20 partitions is unknown"
+	if got := fmt.Sprint(p.Diagnostics); !strings.Contains(got, want) {
+		t.Errorf("got %s, want %q", got, want)
 	}
 }
 

@@ -351,7 +351,8 @@ func undeclaredValues(d *config.Desired, changes []plans.ValueChange) string {
 				return fmt.Sprintf("changes %s of %s", v.Name, c.Entity.Words())
 			}
 		}
-		if c.AllowDataLoss && !givesConsent(b.AllowDataLoss, c.NeededConsent()) {
+		hasConsent := b != nil && givesConsent(b.AllowDataLoss, c.NeededConsent())
+		if c.AllowDataLoss && !hasConsent {
 			return "allows data loss in " + c.Entity.Words()
 		}
 	}

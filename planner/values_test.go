@@ -257,6 +257,11 @@ func TestForgedValuesMustBeDeclared(t *testing.T) {
 	if got := planner.Undeclared(loadHCL(t, defaultsBlock(cut, true)), p); got != "changes num.io.threads of broker_defaults" {
 		t.Errorf("a forged reset: %q", got)
 	}
+
+	p.Values[0].Values = nil
+	if got := planner.Undeclared(loadHCL(t, `topic "t" {}`), p); got != "allows data loss in broker_defaults" {
+		t.Errorf("consent without values or a block: %q", got)
+	}
 }
 
 // Topic a only inherits the new default, and b also changes itself. Topic own overrides the default.

@@ -81,8 +81,8 @@ func remainingDifference(c *clusterModel, t *topicModel, end *state.Topic) strin
 	return ""
 }
 
-// onlyElectsLagging reports whether a change sets no config, and each of its assignments only elects a replica that
-// lags now.
+// onlyElectsLagging reports whether a change consists of assignments alone, and each of them only elects a replica
+// that lags now.
 //
 // A correct plan can leave such a change behind. The plan does not elect a lagging replica. But the replay assumes
 // that the replica catches up during a move, so a second plan would elect it.
@@ -91,7 +91,8 @@ func onlyElectsLagging(topo *topology, t *topicModel, change *plans.Change) bool
 		isElection := slices.Equal(a.Before, a.After) && int(a.Partition) < len(t.livePartitions())
 		return isElection && topo.broker(a.After[0]).ReplicaState(&t.live.Partitions[a.Partition]) == state.Lagging
 	}
-	return len(change.Config) == 0 && lists.All(change.Assignments, electsLagging)
+	hasOnlyAssignments := len(change.Config) == 0 && change.Partitions == nil
+	return hasOnlyAssignments && lists.All(change.Assignments, electsLagging)
 }
 
 // whyAssignmentFails says why an assignment cannot work, or returns "". Kafka would refuse a list with an

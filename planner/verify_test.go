@@ -196,3 +196,17 @@ func TestAPlanWithALeaderThatLagsIsNotSafe(t *testing.T) {
 		t.Errorf("it passes: %+v", found.list)
 	}
 }
+
+func TestAPlanThatOmitsNewPartitionsOfAHostedTopicIsNotSafe(t *testing.T) {
+	list := []state.BrokerID{0}
+	s := &state.Snapshot{Brokers: []state.Broker{{Alive: true}}, Topics: []state.Topic{
+		{Name: "grown", Config: map[string]state.ConfigValue{}, Partitions: []state.Partition{{Replicas: list, ISR: list}}},
+	}}
+	d := &config.Desired{Topics: []config.Topic{{Name: "grown", Partitions: 2, ReplicationFactor: 1}}}
+	d.Cluster.Hosted = true
+	r := &diagnostics{}
+	verify(newClusterModel(d, s), selectTopics(d, s), nil, r)
+	if len(r.list) != 1 {
+		t.Errorf("a plan without steps got %+v, want one error", r.list)
+	}
+}

@@ -185,7 +185,8 @@ func steadyGrowth(p *Partition, old, next Retention) growth {
 	return growth{trend: ramp{bytes: next.peakAt(rate) - size, rate: rate}, isCyclic: isCyclic}
 }
 
-// sizeKept estimates how many of a log's bytes remain once the next retention replaces the old one.
+// sizeKept estimates how many of a log's bytes remain once the next retention replaces the old one. It assumes
+// that the log spans the old retention time. If a size limit kept the log shorter, more bytes remain.
 func sizeKept(size float64, old, next Retention) float64 {
 	kept := min(size, next.peak())
 	hadTimeLimit := !math.IsInf(old.Local.Seconds, 1)

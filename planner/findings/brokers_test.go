@@ -129,6 +129,15 @@ func TestAPartitionIsNotLostWhileACompleteReplicaCanReturn(t *testing.T) {
 	}
 }
 
+func TestAPartitionIsNotLostWhileItMayBeOnADiskThatCanBeRepaired(t *testing.T) {
+	p := state.Partition{Replicas: ids{4}, ISR: ids{4}, Offline: ids{4}, Leader: state.NoLeader}
+	s := withFailedDisk(cluster(topicWith("", p)))
+	s.Broker(4).LogDirs[0].Offline = true
+	bothDead := config.LogDirs{{Path: "/data", Dead: true}, {Path: "/failed", Dead: true}}
+	expect(t, diagnosed(declaring(config.Broker{ID: 4, LogDirs: bothDead[:1]}), s, "partitions_lost"))
+	expect(t, diagnosed(declaring(config.Broker{ID: 4, LogDirs: bothDead}), s, "partitions_lost"), "cannot be recovered")
+}
+
 func TestLostPartitionsOfASpecialTopicAreNamedApart(t *testing.T) {
 	s := down(cluster(topic("__consumer_offsets", "", ids{4}), topic("a", "", ids{4}, ids{1}), topic("b", "", ids{4})), 4)
 	found := withCode("partitions_lost", findings.Diagnose(declaring(config.Broker{ID: 4, Dead: true}), s))

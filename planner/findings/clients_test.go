@@ -339,7 +339,7 @@ func TestWhoseAccessIsInUse(t *testing.T) {
 		"idle transactions":             {stay: acls{write}, revoked: acls{transactions}, rate: state.KnownRate(0)},
 		"an unmeasured wildcard":        {revoked: acls{acl("User:a", state.OpWrite, "*")}},
 		"an idle producer":              {revoked: acls{write}, rate: state.KnownRate(0)},
-		"an unmeasured producer":        {revoked: acls{write}, want: "is the last principal that can write"},
+		"an unmeasured producer":        {revoked: acls{write}, want: writes + ` topic "fares", which may be in use`},
 		"one of two producers":          {stay: acls{acl("User:b", state.OpWrite, "fares")}, revoked: acls{write}, rate: state.KnownRate(5)},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -162,14 +162,14 @@ func causeOfFilling(
 // explainYearOfGrowth says how much space a disk needs within a year, and how much of the growth one topic adds.
 func explainYearOfGrowth(d *state.Disk, cause state.TopicGrowth) string {
 	return fmt.Sprintf("%s has a capacity of %s, and needs %s within a year. Topic %q adds %s of the growth.",
-		fillingDiskName(d), phrase.Bytes(d.Capacity), phrase.Bytes(d.Capacity+d.Lacking()),
+		fillingDiskName(d), phrase.Bytes(d.Capacity), phrase.Bytes(d.UsedAt(state.ForecastPeriod)),
 		cause.Topic, phrase.Bytes(cause.Bytes))
 }
 
 // explainGrowthUntilFull says how much space a disk has free, and which topics grow most in the time that is left.
 func explainGrowthUntilFull(d *state.Disk, left time.Duration) string {
 	freeSpace := fmt.Sprintf("%s has %s of %s free",
-		fillingDiskName(d), phrase.Bytes(d.Capacity-d.Planned), phrase.Bytes(d.Capacity))
+		fillingDiskName(d), phrase.Bytes(max(0, d.Capacity-d.Planned)), phrase.Bytes(d.Capacity))
 	if d.Planned != d.Used {
 		freeSpace += " once its moves are counted, but not its growth"
 	}

@@ -2,6 +2,7 @@ package findings_test
 
 import (
 	"fmt"
+	"slices"
 	"testing"
 	"time"
 
@@ -88,6 +89,17 @@ func TestTheTopicThatFillsADisk(t *testing.T) {
 			expect(t, only(t, willFill, findingsOfPlan(d, test.before, test.after)).Detail, test.want)
 		})
 	}
+}
+
+func TestADiskThatMovesOverfillNeedsSpaceForThemAndForGrowth(t *testing.T) {
+	onBroker := func(id state.BrokerID, limit int) *state.Snapshot {
+		return cluster(growingTopic("a", limit, ids{2}), topic("b", "", slices.Repeat([]ids{{id}}, 5)...))
+	}
+	// Broker 2 holds 600 GB, and gets 500 GB more.
+	f := only(t, willFill, findingsOfPlan(&config.Desired{}, onBroker(1, 100), onBroker(2, 300)))
+	expect(t, f.Detail, "needs 1.3 TB within a year")
+	f = only(t, willFill, findingsOfPlan(&config.Desired{}, onBroker(1, 300), onBroker(2, 300)))
+	expect(t, f.Detail, "has 0 B of 1.0 TB free")
 }
 
 func TestEachPartitionGrowsAtItsOwnRate(t *testing.T) {

@@ -62,14 +62,21 @@ func failsClients(s *state.Snapshot, tp state.TopicPartition, p *state.Partition
 }
 
 // isGivenUp reports whether a partition's replica is lost for good. Either its broker is down and declared dead,
-// or the replica is offline and its broker has an offline log dir that is declared dead or draining.
+// or the replica is offline and each failed log dir that may hold it is declared dead or draining.
 func (c *cluster) isGivenUp(p *state.Partition, id state.BrokerID) bool {
 	block := c.config.DeclaredBroker(id)
 	if !c.alive.Get(id) {
 		return block.Dead
 	}
-	isDirGivenUp := func(d state.LogDir) bool { return d.Offline && block.LogDirs.At(d.Path).Empties() }
-	return slices.Contains(p.Offline, id) && slices.ContainsFunc(c.snapshot.Broker(id).LogDirs, isDirGivenUp)
+	if !slices.Contains(p.Offline, id) {
+		return false
+	}
+	path := p.LogDirs.On(id) // It is "" if the replica's log dir is unknown.
+	failed := lists.Filter(c.snapshot.Broker(id).LogDirs, func(d state.LogDir) bool {
+		return d.Offline && (path == "" || d.Path == path)
+	})
+	isDirGivenUp := func(d state.LogDir) bool { return block.LogDirs.At(d.Path).Empties() }
+	return len(failed) > 0 && lists.All(failed, isDirGivenUp)
 }
 
 // describeFailing returns the finding for partitions that keep refusing writes. The argument toRebuild lists the

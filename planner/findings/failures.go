@@ -214,7 +214,8 @@ func failureRisks(c *cluster) (found []Finding) {
 			{cluster: c, domains: sites, noun: "site", effect: e},
 		}
 		for _, r := range risks {
-			if len(r.impacts) >= 2 && r.harmed(r.worstDomain()) > 0 {
+			// total also counts a worse effect, so that markIfWorse can tell if a plan only makes that effect milder.
+			if len(r.impacts) >= 2 && r.total() > 0 {
 				found = append(found, r.finding())
 			}
 		}
@@ -325,7 +326,8 @@ func (r *failureRisk) markIfWorse(f, old *Finding) bool {
 // newExposures returns the exposures that the plan adds. It skips the domains whose failure harms no more partitions
 // than before, because there the plan only exchanges one partition for another.
 func (r *failureRisk) newExposures(before *failureRisk) []exposure {
-	wasExposed := lists.Set(before.exposed[r.effect])
+	// A partition that went offline before, and now only refuses writes, is better off.
+	wasExposed := lists.Set(slices.Concat(before.exposed[r.effect], before.exposed[goesOffline]))
 	return lists.Filter(r.exposed[r.effect], func(e exposure) bool {
 		return !wasExposed[e] && r.harmed(e.domain) > before.harmed(e.domain)
 	})

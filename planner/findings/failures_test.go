@@ -136,6 +136,7 @@ func TestAPlanSaysIfItMakesAFailureWorse(t *testing.T) {
 		"a lesser failure worsens":  {[]ids{inA, inA, safe}, []ids{inA, inA, inB}, "rack_failure", `If rack "b" fails, 1 partition refuses acks=all writes (0 without this plan)`},
 		"the risk is spread":        {[]ids{inA, inA}, []ids{inA, inB}, "rack_failure", ""},
 		"it no longer goes offline": {[]ids{inA, {3, 4}}, []ids{inA, inB}, "rack_failure", ""},
+		"it only refuses writes":    {[]ids{{1, 2}}, []ids{inA}, "rack_failure", ""},
 		"more depend on one broker": {[]ids{{1}, {2}}, []ids{{1}, {1}}, "broker_failure", "If a broker fails, up to 2 partitions go offline (1 without this plan)"},
 	} {
 		t.Run(name, func(t *testing.T) {

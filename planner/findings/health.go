@@ -49,7 +49,7 @@ var healthRules = []struct {
 		holds: func(_ *state.Snapshot, p *state.Partition, minISR int) bool {
 			isAtMinISR := minISR > 0 && len(p.ISR) == minISR
 			shouldBeInSync := len(p.Replicas) - len(p.Adding)
-			return isAtMinISR && shouldBeInSync > minISR
+			return p.Leader != state.NoLeader && isAtMinISR && shouldBeInSync > minISR
 		},
 	}, {
 		code: UnderReplicated, one: "is under-replicated", many: "are under-replicated",

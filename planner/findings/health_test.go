@@ -23,6 +23,7 @@ func TestTheHealthOfAPartition(t *testing.T) {
 		"no leader":              {two, 0, state.Partition{Replicas: three, Leader: state.NoLeader}, "offline; under_min_isr; under_replicated"},
 		"no leader, no min ISR":  {"", 0, state.Partition{Replicas: three, Leader: state.NoLeader}, "offline; under_replicated"},
 		"no leader, min ISR 1":   {"min.insync.replicas 1", 0, state.Partition{Replicas: three, Leader: state.NoLeader}, "offline; under_min_isr; under_replicated"},
+		"no leader, a last ISR":  {"min.insync.replicas 1", 0, state.Partition{Replicas: three, ISR: ids{1}, Leader: state.NoLeader}, "offline; under_min_isr; under_replicated"},
 		"below the min ISR":      {two, 0, state.Partition{Replicas: three, ISR: ids{1}, Leader: 1}, "under_min_isr; under_replicated"},
 		"at the min ISR":         {two, 0, state.Partition{Replicas: three, ISR: ids{1, 2}, Leader: 1}, "at_min_isr; under_replicated"},
 		"above the min ISR":      {two, 0, state.Partition{Replicas: ids{1, 2, 3, 4}, ISR: three, Leader: 1}, "under_replicated"},

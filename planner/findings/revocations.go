@@ -22,6 +22,7 @@ func revokedInUse(c *cluster, changes []plans.AccessChange) (found []Finding) {
 	}
 	// c.live is the cluster as it was read, and c.snapshot is the cluster after the plan.
 	before, after := state.NewAuthorizer(c.live.ACLs()), state.NewAuthorizer(c.snapshot.ACLs())
+	// Only a principal's own ALLOW rule suggests that it uses transactions. A rule for all users, or a DENY, does not.
 	keepsTransactions := lists.Set(transactionalPrincipals(c.snapshot.ACLs()))
 	losingTransactions := lists.Filter(transactionalPrincipals(revocations), func(principal string) bool {
 		return !keepsTransactions[principal] && !keepsTransactions[state.AnyUser]
@@ -66,8 +67,9 @@ func revokedInUse(c *cluster, changes []plans.AccessChange) (found []Finding) {
 			if u.Writes.BytesPerSecond > 0 {
 				add(writer, fmt.Sprintf("can no longer write topic %q, which is in use", t.Name), u.describeProducers())
 			} else if slices.Contains(before.On(topic).NamedPrincipals(state.OpWrite), writer) {
-				add(writer, fmt.Sprintf("is the last principal that can write topic %q", t.Name),
-					"Its traffic was not measured, so it can have producers.")
+				add(writer, fmt.Sprintf("can no longer write topic %q, which may be in use", t.Name),
+					sentenceIf(!u.Writes.Known, "Its traffic was not measured, so it can have producers."),
+					sentenceIf(u.Writes.Known, "No writes were seen, but its producers may only be idle."))
 			}
 		}
 		// These principals may still write the topic, but no longer in transactions.
