@@ -195,7 +195,7 @@ func (r *reviewer) inheritedLoss(c *change) string {
 func (r *reviewer) editedDefaultLoss(c *change) string {
 	const withPending = false
 	written := r.writtenDefaults(entityOf(c.Key), withPending)
-	r.fillInLosses(&written, r.isAllowed(c))
+	r.fillInLosses(&written, r.head.consentAt(c.Address))
 	for _, v := range written.Values {
 		if v.Name == c.Item && len(v.Losses) > 0 {
 			return v.LossWords()
@@ -210,7 +210,7 @@ func (r *reviewer) pendingDefaultLosses(c *change, consent config.Consent) strin
 	const withPending = true
 	entity := entityOf(c.Key)
 	written := r.writtenDefaults(entity, withPending)
-	r.fillInLosses(&written, consent.Any)
+	r.fillInLosses(&written, consent)
 	var losses []string
 	for _, v := range written.Values {
 		isFromEarlierMerge := !r.editsDefault(plans.ValueKey(entity, v.Name))
@@ -221,12 +221,17 @@ func (r *reviewer) pendingDefaultLosses(c *change, consent config.Consent) strin
 	return strings.Join(losses, ", and ")
 }
 
-// fillInLosses sets the losses of each written default, for the topics of the snapshot. If none of those topics loses
-// records, a topic that is created before the merge still can. Such later topics count only with consent.
-func (r *reviewer) fillInLosses(written *plans.ValueChange, hasConsent bool) {
+// fillInLosses sets the losses of each written default, for the topics of the snapshot. If a default deletes no
+// records of those topics, it can still delete some of a topic that is created before the merge. Such later topics
+// count only if the consent allows that default.
+func (r *reviewer) fillInLosses(written *plans.ValueChange, consent config.Consent) {
+	later := plans.ValueChange{Entity: written.Entity, Values: slices.Clone(written.Values)}
+	later.FindInheritingTopics(r.withLaterTopics(), r.plan.Changes)
 	written.FindInheritingTopics(r.live, r.plan.Changes)
-	if hasConsent && !written.LosesData() {
-		written.FindInheritingTopics(r.withLaterTopics(), r.plan.Changes)
+	for i, v := range written.Values {
+		if len(v.Losses) == 0 && consent.Allows(v.Name, v.After) {
+			written.Values[i] = later.Values[i]
+		}
 	}
 }
 

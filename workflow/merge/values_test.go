@@ -203,6 +203,39 @@ func TestAReviewShowsWhatADefaultDeletes(t *testing.T) {
 	}
 }
 
+func TestAReviewShowsWhatEachAllowedDefaultDeletesInLaterTopics(t *testing.T) {
+	const week, day = `"log.retention.ms" = "7d"`, `"log.retention.ms" = "1d"`
+	const large, small = `, "log.retention.bytes" = "2GB"`, `, "log.retention.bytes" = "1GB"`
+	const loss = "records older than 1 day in any topic that is newer than the snapshot"
+	for name, test := range map[string]struct {
+		base, head string
+		isShown    bool
+	}{
+		"another default deletes records now": {
+			withDefaults(week + large), withDefaults(day+small, "allow_data_loss = true"), true,
+		},
+		"the consent names the pending value": {
+			withDefaults(day), withDefaults(day, "allow_data_loss = {"+day+"}"), true,
+		},
+		"the consent names another value": {
+			withDefaults(day), withDefaults(day, "allow_data_loss = {"+week+"}"), false,
+		},
+	} {
+		live := clusterWithValues(brokerDefaults, map[string]string{
+			"log.retention.ms": "604800000", "log.retention.bytes": "2000000000",
+		})
+		configs := live.Topics[0].Config // The topic inherits only the limit of its size.
+		configs[state.RetentionMs] = state.ConfigValue{Value: "604800000", Source: state.SourceTopic}
+		configs["retention.bytes"] = state.ConfigValue{Value: "2000000000", Source: state.SourceCluster}
+		configs[state.CleanupPolicy] = state.ConfigValue{Value: "delete", Source: state.SourceDefault}
+		keys := review(t, test.base, test.head, live).Review.Keys
+		losses := lists.Map(keys, func(k plans.KeyChange) string { return k.Loss })
+		if slices.Contains(losses, loss) != test.isShown {
+			t.Errorf("%s: got the losses %q, want %q among them: %t", name, losses, loss, test.isShown)
+		}
+	}
+}
+
 func TestAReviewShowsThatAQuotaGoesWithItsBlock(t *testing.T) {
 	p := review(t, withQuota(1), "", cluster(""))
 	key := plans.ValueKey(appQuota, "producer_byte_rate")
