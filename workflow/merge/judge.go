@@ -216,9 +216,11 @@ func (c *change) judgeFactor(t *state.Topic, block *config.Topic) {
 		c.markPossiblyReverted(describeFactors(t, possiblyReverted))
 	}
 	if len(unexpected) > 0 {
-		// This message also names the partitions of the possiblyReverted message, which it replaces.
-		named := slices.Concat(unexpected, possiblyReverted)
-		c.refuseUnexpected(describeFactors(t, named), c.ShowApart(c.Expected...))
+		previous := c.conflict
+		c.refuseUnexpected(describeFactors(t, unexpected), c.ShowApart(c.Expected...))
+		if len(possiblyReverted) > 0 { // These partitions have an expected factor, so they keep their own message.
+			c.conflict += ". Also, " + previous
+		}
 	}
 	if len(c.partitions) > 0 {
 		// The open partitions are written even if others conflict. c.conflict stays set for those others.

@@ -253,7 +253,8 @@ func TestAConflictOfAFactorAlsoNamesThePartitionsThatMayHaveBeenTakenBack(t *tes
 	longAgo := []journal.Sent{{Request: journal.MoveRequest(plans.Reassign, "a", 1), At: time.Time{}.Add(-time.Hour)}}
 	key := journal.OpenChange{Key: factorKey, Since: withFactor(2), Expected: []plans.OwnValue{"2"}, Sent: longAgo}
 	got := outcome(decide(t, withFactor(3), withFactor(3), clusterWithFactors(4, 2, 4), acceptAll, key))
-	if want := "partitions 0, 2 have 4 replicas and partition 1 has 2 replicas"; !strings.Contains(got, want) {
+	const want = "partitions 0, 2 have 4 replicas, not 2 as expected. Also, partition 1 has 2 replicas, although a run"
+	if !strings.Contains(got, want) {
 		t.Errorf("got %+v, want %q in it", got, want)
 	}
 }
