@@ -49,8 +49,12 @@ func (t *Team) owns(r state.Resource) bool {
 		allowsAnyEnding := strings.HasSuffix(glob, "*")
 		return wildcard.Match(glob, name) && (!isPrefix || allowsAnyEnding)
 	})
-	ownableKinds := []state.ResourceKind{state.OnTopic, state.OnGroup, state.OnTransactionalID}
-	return matches && slices.Contains(ownableKinds, r.Kind) && !t.reachesJournal(r)
+	return matches && TeamsCanOwn(r.Kind) && !t.reachesJournal(r)
+}
+
+// TeamsCanOwn reports whether a team's topic globs apply to a kind of resource.
+func TeamsCanOwn(kind state.ResourceKind) bool {
+	return kind == state.OnTopic || kind == state.OnGroup || kind == state.OnTransactionalID
 }
 
 // reachesJournal reports whether a resource covers the topic of a journal, or the group of its lock.

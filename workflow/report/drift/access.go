@@ -104,7 +104,7 @@ func teamsExposedBy(d *config.Desired, acl state.ACL, owner string, declaredIn [
 	if owner != "" {
 		return []string{owner}
 	}
-	if acl.Deny || acl.Kind == state.OnCluster {
+	if acl.Deny || !config.TeamsCanOwn(acl.Kind) {
 		return nil
 	}
 	for _, t := range d.Teams {
@@ -131,6 +131,7 @@ func crossTeamGrant(acl state.ACL, team, owner string) Item {
 // undeclaredPrincipals returns the ACLs that no block manages, in one sorted entry per principal and owning team.
 // A principal that one team declares can thus have an entry for its ACLs on another team's resources.
 // It leaves out ballast's own principal, and teams with errors. It returns nil if the ACLs are unknown.
+// A managed grantee has no entry, even for an ACL that no block can express. See config.CanDeclare.
 func undeclaredPrincipals(d *config.Desired, live *state.Access) []UndeclaredPrincipal {
 	if live == nil || live.Unreadable != "" {
 		return nil
