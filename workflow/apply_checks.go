@@ -143,6 +143,7 @@ func (r *applyRun) checkDeclarationErrors() error {
 // checkDeclared refuses a resumed plan that makes a change which the configuration does not declare. Otherwise
 // anyone who can write to a shared journal could change topics. A saved plan can differ from the
 // configuration, so only its changes that delete records are checked. Without a configuration, nothing is checked.
+// A resumed plan then comes from a local journal, because only a configuration can name a shared one for -resume.
 func (r *applyRun) checkDeclared() error {
 	d := r.ws.Loaded.Desired
 	if hasConfiguration := len(d.Files) > 0; !hasConfiguration {

@@ -152,7 +152,7 @@ func isRefusalTemporary(snap *state.Snapshot, change *plans.Change) bool {
 }
 
 // refusalByApply returns the reason why apply would refuse a plan on this cluster, such as a missing right.
-// It returns nil if there is none, or if the check itself fails.
+// It returns nil if there is none, or if the check itself fails. Apply repeats the check before its first write.
 func refusalByApply(ctx context.Context, ws *workspace, snap *state.Snapshot, p *plans.Plan) []diag.Diagnostic {
 	if p.Empty() {
 		return nil

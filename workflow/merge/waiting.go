@@ -75,7 +75,8 @@ func (c *change) dependsOnBrokenACLBlock(head *declarations) bool {
 }
 
 // mentions reports whether the name of g's principal appears anywhere in the files of g's team. It
-// searches the text, because the files cannot be evaluated.
+// searches the text, because the files cannot be evaluated. So it misses a computed name. Waiting for
+// every name that could be computed would let a team's unrelated error delay a revocation.
 func (v *Version) mentions(g config.Grantee) bool {
 	folder := (&config.Team{Name: g.Team}).Folder()
 	return slices.ContainsFunc(v.Desired.Files, func(name string) bool {
@@ -96,7 +97,8 @@ func withholdIfOldValueUnknown(changes []*change, live *state.Snapshot) {
 			// The live value could be a fix by hand, so a person must decide.
 			c.refuse("it is not as declared, and no applied commit shows whether a merge or a person has caused that")
 		} else {
-			// A key such as a drain has no live value to report as a conflict. Close the change without applying it.
+			// A key such as a placement rule has no live value to report as a conflict. Close the change without
+			// applying it. unknownNotes reports its team or topic.
 			c.verdict = done
 		}
 	}
