@@ -59,8 +59,13 @@ func (d *Dialer) explainTLS(ctx context.Context, err error) (state.Cause, error)
 	case errors.As(err, &otherName):
 		err = fmt.Errorf("its certificate is for another name (%w): "+
 			"use that address, or set server_name in the tls block", otherName)
-	case errors.As(err, new(tls.RecordHeaderError)), isClosed(err):
+	case errors.As(err, new(tls.RecordHeaderError)):
 		err = errors.New("this listener does not use TLS: remove the tls block, or use the port with TLS")
+	case isClosed(err):
+		// A listener without TLS does this, but so does a load balancer whose brokers are down.
+		err = errors.New("it closes the connection during the TLS handshake: " +
+			"check that the broker is up and below its connection limit, " +
+			"or remove the tls block if this listener does not use TLS")
 	case errors.As(err, new(x509.UnknownAuthorityError)):
 		err = errors.New("its certificate is from an unknown authority: " +
 			"set ca_file in the tls block to the authority's certificate")

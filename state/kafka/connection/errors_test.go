@@ -38,7 +38,8 @@ func TestNetworkErrorsSayWhatToChange(t *testing.T) {
 
 		{encrypting(timeout), "silent: it accepts the connection, but does not answer within 1s"},
 		{encrypting(tls.RecordHeaderError{}), "handshake: this listener does not use TLS"},
-		{encrypting(io.EOF), "handshake: this listener does not use TLS"},
+		{encrypting(io.EOF), "handshake: it closes the connection during the TLS handshake"},
+		{encrypting(during("read", "reset")), "handshake: it closes the connection during the TLS handshake"},
 		{encrypting(during("remote error", "no cipher")), "handshake: the TLS handshake failed: no cipher"},
 		{explained(plain.explainSASL(ctx, fmt.Errorf("SASL: %w", &loginError{"a token", io.EOF}))), "handshake: getting a token: EOF"},
 
