@@ -40,6 +40,8 @@ type groupLock struct {
 	assignments int
 	// changed is closed and replaced whenever one of the fields above changes.
 	changed chan struct{}
+	// joinRefusal is the error with which Kafka refused the latest attempt to join the group, or nil.
+	joinRefusal error
 	// done is closed once this member has left the group.
 	done chan struct{}
 }
@@ -251,6 +253,7 @@ func (g *groupLock) watchGenerations() {
 			return
 		}
 		err = fromKafkaGo(err)
+		g.noteJoinResult(err)
 		switch {
 		case errors.Is(err, kerr.UnknownMemberID):
 			g.markLost(errExpired)
@@ -265,6 +268,16 @@ func (g *groupLock) watchGenerations() {
 		default:
 			g.setGeneration(gen)
 		}
+	}
+}
+
+// noteJoinResult records whether Kafka has refused the latest attempt to join the group.
+func (g *groupLock) noteJoinResult(err error) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.joinRefusal = nil
+	if errors.As(err, new(*state.Error)) {
+		g.joinRefusal = err
 	}
 }
 
@@ -325,6 +338,7 @@ func (g *groupLock) confirm(ctx context.Context) (*kafka.Generation, error) {
 	for {
 		g.mu.Lock()
 		gen := g.generation
+		joinRefusal := g.joinRefusal
 		waitsForHolder := g.waitsForHolder
 		changed := g.changed
 		g.mu.Unlock()
@@ -333,6 +347,9 @@ func (g *groupLock) confirm(ctx context.Context) (*kafka.Generation, error) {
 		}
 		if waitsForHolder {
 			return nil, errHeldByAnother
+		}
+		if joinRefusal != nil {
+			lastErr = fmt.Errorf("joining its group failed: %w", joinRefusal)
 		}
 		if gen != nil {
 			const partition, anyOffset = 0, 0

@@ -589,6 +589,15 @@ func TestTheLockSaysWhichRightItLacks(t *testing.T) {
 	})
 }
 
+func TestTheLockSaysWhyItsGroupCannotBeJoined(t *testing.T) {
+	withJournal(t, sandbox.Empty(3, 3), func(t *testing.T, s *sandbox.Sandbox, l *kafka.Log) {
+		s.InjectFault(refuse(kmsg.JoinGroup, kerr.InvalidSessionTimeout))
+		if err := l.Lock(t.Context(), nil); !errors.Is(err, kerr.InvalidSessionTimeout) {
+			t.Errorf("got %v, want the coordinator's INVALID_SESSION_TIMEOUT", err)
+		}
+	})
+}
+
 func TestALockIsRefusedAtOnceIfNoGroupCanExist(t *testing.T) {
 	const key = "offsets.topic.replication.factor"
 	synctest.Test(t, func(t *testing.T) {
