@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"ballast/state"
 	"ballast/state/sandbox"
 	"ballast/test/wait"
 )
@@ -104,6 +105,37 @@ func TestDeletedRecordsMoveTheEarliestOffsetAndFreeRoom(t *testing.T) {
 		same(t, "bytes", l.size("t", 0, 2), c.bytes)
 		same(t, "usable", l.usable(2), before+10_000_000-c.bytes)
 	}
+}
+
+func TestAConsumerCanStartInTieredStorage(t *testing.T) {
+	cluster := sandbox.Empty(3, 3)
+	cluster.Topics = []state.Topic{{Name: "t", Partitions: []state.Partition{{
+		Leader:   1,
+		Replicas: []state.BrokerID{1, 2},
+		ISR:      []state.BrokerID{1, 2},
+		Offsets:  &state.Positions{Offsets: state.Offsets{Earliest: 100, Latest: 200}, Start: new(int64(40))},
+	}}}}
+	l := newLab(t, from(cluster))
+	l.produce("t", 0, 1, 10)
+	earliest, _ := l.offsets("t", 0)
+	same(t, "earliest", earliest, int64(40))
+	start := map[string]map[int32]kgo.Offset{"t": {0: kgo.NewOffset().At(earliest)}}
+	consumer := l.connect(kgo.ConsumePartitions(start), kgo.ConsumeResetOffset(kgo.NoResetOffset()))
+	if err := consumer.PollFetches(t.Context()).Err(); err != nil {
+		t.Errorf("fetching from the earliest offset: %v", err)
+	}
+}
+
+func TestRecordsLostInAnUncleanElectionFreeTheirMemory(t *testing.T) {
+	l := newLab(t)
+	l.create("t", ids(5))
+	l.produce("t", 0, 1, 10)
+	l.StallMove("t", 0)
+	l.move("t", 0, 4)
+	l.kill(5)
+	code, text := l.elect(1, "t", 0)
+	l.refused("unclean", code, text, 0, "")
+	same(t, "stored bytes", l.StoredBytes(), int64(0))
 }
 
 func TestAPartitionUnderMinISRRefusesAcksAll(t *testing.T) {

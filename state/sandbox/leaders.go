@@ -142,7 +142,7 @@ func (c *cluster) electOutsideISR(p *partition, id int32) {
 		}
 	}
 	if size < p.size {
-		p.log.truncate(size, p.size)
+		c.storedBytes -= p.log.truncate(size, p.size)
 	}
 	p.size = size
 	p.isr = []int32{id}

@@ -43,7 +43,7 @@ func produce(c *call, req *kmsg.ProduceRequest, resp *kmsg.ProduceResponse) {
 			part, code := c.leaderPartition(t.Topic, p.Partition)
 			if code == 0 {
 				item.BaseOffset, code = c.append(part, p.Records, req.Acks)
-				item.LogStartOffset = part.log.start
+				item.LogStartOffset = part.log.firstReadable()
 			}
 			item.ErrorCode = code
 		}
@@ -138,8 +138,8 @@ func (c *call) read(req *kmsg.FetchRequest, resp *kmsg.FetchResponse) bool {
 			if code == 0 {
 				item.HighWatermark = p.log.end
 				item.LastStableOffset = p.log.end
-				item.LogStartOffset = p.log.start
-				if want.FetchOffset < p.log.start || want.FetchOffset > p.log.end {
+				item.LogStartOffset = p.log.firstReadable()
+				if want.FetchOffset < p.log.firstReadable() || want.FetchOffset > p.log.end {
 					code = kerr.OffsetOutOfRange.Code
 				}
 			}
@@ -236,7 +236,7 @@ func (c *cluster) deleteBefore(p *partition, offset int64) (int64, int16) {
 		l.batches = l.batches[at:]
 		c.ratesStale = true
 	}
-	return l.start - l.remote, 0
+	return l.firstReadable(), 0
 }
 
 // trimLaggingFollowers limits the size of each follower to maxBytes, unless the follower has caught up.
@@ -285,6 +285,9 @@ type batch struct {
 
 func (l *log) bytesPerRecord() int64 { return cmp.Or(l.recordSize, recordBytes) }
 
+// firstReadable returns the first offset that a consumer can fetch, from the disk or from tiered storage.
+func (l *log) firstReadable() int64 { return l.start - l.remote }
+
 // fill advances the offsets by the number of records that the bytes count as.
 func (l *log) fill(bytes int64) {
 	l.remainder += bytes
@@ -297,11 +300,17 @@ func (l *log) fill(bytes int64) {
 	l.end += n
 }
 
-// truncate shrinks the log's offset range in proportion to its bytes.
-func (l *log) truncate(newSize, oldSize int64) {
+// truncate shrinks the log's offset range in proportion to its bytes. It returns the size of the stored batches
+// that it drops.
+func (l *log) truncate(newSize, oldSize int64) (droppedBytes int64) {
 	records := float64(l.end - l.start)
 	l.end = l.start + int64(records*float64(newSize)/float64(oldSize))
-	l.batches = l.batches[:l.batchIndex(l.end)]
+	at := l.batchIndex(l.end)
+	for _, b := range l.batches[at:] {
+		droppedBytes += int64(len(b.data))
+	}
+	l.batches = l.batches[:at]
+	return droppedBytes
 }
 
 // batchIndex returns the index of the batch that holds the offset, or of the next one
@@ -334,7 +343,7 @@ func (l *log) offsetAt(timestamp int64, now time.Time) (offset, recordTime int64
 	const earliest, newest = -2, -3
 	switch timestamp {
 	case earliest:
-		return l.start - l.remote, -1
+		return l.firstReadable(), -1
 	case newest:
 		return l.newestRecord(now)
 	}
