@@ -38,9 +38,9 @@ func (c *Client) agreedTopics(ctx context.Context, moves []state.OngoingReassign
 		if place == "" {
 			return s, nil
 		}
-		// If leaders change all the time, no two answers are ever equal. A stale broker would
-		// differ in the same place each time, so accept the answer once the brokers have differed
-		// in three different places.
+		// If leaders change all the time, no two answers are ever equal. A stale broker usually
+		// differs in the same place each time, so accept the answer once the brokers have differed
+		// in three different places. This can miss a stale broker while other partitions keep changing.
 		placesThatDiffered[place] = true
 		if len(placesThatDiffered) >= 3 {
 			return s, nil

@@ -20,7 +20,8 @@ import (
 // AddMembers returns an error only if ctx has ended.
 func (c *Client) AddMembers(ctx context.Context, s *state.Snapshot) error {
 	if s.IsUnread(state.PartGroups, state.PartGroupOffsets) {
-		return ctx.Err() // Reading the members would fail in the same way, perhaps after another timeout.
+		// Reading the members could cost another timeout, and the snapshot already says that its consumers are unknown.
+		return ctx.Err()
 	}
 	listed, unread, _ := c.ListGroups(ctx)
 	s.AddUnread(unread...)

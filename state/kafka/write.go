@@ -193,7 +193,8 @@ func (w batchWriter[Item, Key]) writeBatch(
 	var results map[Key]error
 	attempt := func(to requester) (err error) {
 		results, err = w.send(ctx, to, batch)
-		// Some responses have no top-level error, and repeat NotController for each item instead. Return it as
+		// Some responses have no top-level error, and repeat NotController for each item instead. A broker that
+		// is not the controller carries out none of the items, so checking the first is enough. Return its error as
 		// the error of the whole request, so that the request is retried.
 		if first := results[w.key(batch[0])]; errors.Is(first, kerr.NotController) {
 			return first
