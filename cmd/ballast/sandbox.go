@@ -113,12 +113,15 @@ func checkLoopback(listen string) error {
 	return nil
 }
 
+// isSnapshotOverridden reports whether -brokers or -racks on the command line wins over the variable BALLAST_SNAPSHOT.
+func isSnapshotOverridden(c *cli.Context) bool {
+	return overrides(c, "brokers", "snapshot") || overrides(c, "racks", "snapshot")
+}
+
 // sandboxSnapshot returns the state in which the sandbox starts.
 func sandboxSnapshot(c *cli.Context) (*state.Snapshot, error) {
 	file := c.String("snapshot")
-	// On the command line, -brokers and -racks win over the variable BALLAST_SNAPSHOT.
-	isSnapshotOverridden := overrides(c, "brokers", "snapshot") || overrides(c, "racks", "snapshot")
-	if file == "" || isSnapshotOverridden {
+	if file == "" || isSnapshotOverridden(c) {
 		racks := c.Int("racks")
 		if !c.IsSet("racks") {
 			racks = min(racks, c.Int("brokers")) // The default must not make -brokers 1 fail.
